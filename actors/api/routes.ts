@@ -1,7 +1,8 @@
-import { listOf, objectOf, optional } from '../../src/encoding/json-schema.ts';
+import { listOf, objectOf, optional, text } from '../../src/encoding/json-schema.ts';
 import { accessRoutes } from './access/access.ts';
 import { activityRoutes } from './access/activity.ts';
 import { auditRoutes } from './access/audit.ts';
+import { accessRules, mayUse } from './access/authentication.ts';
 import { loginRoutes } from './access/login.ts';
 import { tokenRoutes } from './access/tokens.ts';
 import { backupRoutes } from './backups/backup.ts';
@@ -16,6 +17,7 @@ import { pingRoutes } from './inbound/pings.ts';
 import { appliedJobRoutes } from './jobs/applied-jobs.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
 import { deletedJobRoutes } from './jobs/deleted-jobs.ts';
+import { deletionPlanRoutes } from './jobs/deletion-plan.ts';
 import { jobActionRoutes } from './jobs/job-actions.ts';
 import { jobChangeRoutes } from './jobs/job-changes.ts';
 import { jobFileSchemaRoutes } from './jobs/job-file-schema.ts';
@@ -118,6 +120,19 @@ const getOpenApi = route('GET /v1/openapi.json', {
       call.json(200, openApiText(routes)),
 });
 
+const getAllowedRoutes = route('GET /v1/allowed-routes', {
+  id: 'getAllowedRoutes',
+  tag: 'access',
+  summary: 'List the routes that the caller may use. For those about one job, see its `actions`.',
+  access: 'viewer',
+  needsCurrentState: false,
+  answers: { 200: ['The routes, such as `PUT /v1/pools/{pool}`.', listOf(text)] },
+  handle: ({ caller }): readonly string[] =>
+    routes
+      .filter(({ access }) => accessRules[access].jobs !== 'named' && mayUse(caller, access))
+      .map(({ method, pattern }) => `${method} ${pattern.replace(/:(\w+)/g, '{$1}')}`),
+});
+
 /** All routes. `docs/api/routes.md` is generated from their declarations. */
 export const routes: readonly Route[] = [
   ...pageRoutes,
@@ -141,6 +156,7 @@ export const routes: readonly Route[] = [
   ...failedNodeRoutes,
   ...jobChangeRoutes,
   ...jobVersionRoutes,
+  ...deletionPlanRoutes,
   ...appliedJobRoutes,
   ...deletedJobRoutes,
   ...orphanedPlanRoutes,
@@ -210,5 +226,6 @@ export const routes: readonly Route[] = [
   ...activityRoutes,
   ...accessRoutes,
   ...loginRoutes,
+  getAllowedRoutes,
   getOpenApi,
 ];

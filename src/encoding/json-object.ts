@@ -21,3 +21,15 @@ export const numberOf = <Given extends object>(object: Given, key: KeyOf<Given>)
   const value = memberOf(object, key);
   return typeof value === 'number' ? value : 0;
 };
+
+/** Returns all values with their paths, such as `retry.interval`. An empty object counts as one value. */
+export function flatValues(
+  object: Readonly<Record<string, unknown>>,
+  prefix = '',
+): readonly (readonly [path: string, value: string])[] {
+  return Object.entries(object).flatMap(([key, value]) => {
+    const path = prefix + key;
+    if (isJsonObject(value) && Object.keys(value).length > 0) return flatValues(value, `${path}.`);
+    return [[path, typeof value === 'string' ? value : JSON.stringify(value)] as const];
+  });
+}

@@ -13,7 +13,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { isJobAction } from '../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
-import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { type BulkChange, bulkActions, describeBulkChange } from '../../../src/state/jobs/bulk-changes.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { findProblem } from '../../../src/state/problems/problem-reads.ts';
@@ -54,7 +54,8 @@ const entrySchema = objectOf({
   change: optional(jobChangeSchema),
   bulk_change: optional(changeSchema),
   rerun: optional(rerunSummary),
-  undoable: optional({ ...flag, description: 'Whether `change` or `bulk_change` can be undone.' }),
+  undoable: optional({ ...flag, description: 'Whether the caller can undo `change` or `bulk_change`.' }),
+  restorable: optional({ ...flag, description: 'Set if the caller can restore the definition after `change`.' }),
   undone: optional({ ...flag, description: 'True if the settings are again as they were before the change.' }),
 });
 type Entry = Omit<ValueOf<typeof entrySchema>, 'at'> & { readonly atMs: WallMs | null };
@@ -215,19 +216,23 @@ function withProblem({ state }: Question, { action, about, atMs }: AuditRecord, 
 }
 
 function changeFields(
-  { state, secrets }: Question,
+  { state, secrets, caller }: Question,
   change: ShownChange,
-): Pick<Entry, 'change' | 'undoable' | 'undone'> {
+): Pick<Entry, 'change' | 'undoable' | 'undone' | 'restorable'> {
   const { type, before, after } = change;
   const json = changeJson(change, (job) => secrets.hide(job));
-  if (before === null || (type !== 'deleted' && after?.name !== before.name)) return { change: json, undoable: false };
+  const mayChange = hasRoleFor(caller, 'operator', currentName(state, (after ?? before)?.name ?? jobName('')));
+  const restorable = (mayChange && json.restorable) || undefined;
+  if (before === null || (type !== 'deleted' && after?.name !== before.name))
+    return { change: json, restorable, undoable: false };
   const job = state.job(currentName(state, before.name));
   const keys = after === null ? [] : changedProperties(before, after);
   const isLike = (version: Version): boolean =>
     job !== undefined && !changedProperties(job, version).some((key) => keys.includes(key));
   return {
     change: json,
-    undoable: after === null ? job === undefined : isLike(after),
+    restorable,
+    undoable: mayChange && (after === null ? job === undefined : isLike(after)),
     undone: (after !== null && keys.length === 0 ? false : isLike(before)) || undefined,
   };
 }
@@ -271,7 +276,7 @@ function* rerunEntries(
   for (const stored of state.list('reruns').toReversed()) {
     const visible = visibleTo(caller, question, stored);
     if (visible === null) continue;
-    const rerun = summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored), stored.startedAtMs);
+    const rerun = summaryJson(question, visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored));
     const jobs = (): readonly string[] => (visible.steps ?? stepsOf(state, stored)).map(({ planned }) => planned.job);
     const words = `rerun ${stored.who} ${titleOf(rerun)}`;
     if (isWanted(rerun, jobs) && (matches(words) || matches(`${words} ${jobs().join(' ')}`)))

@@ -245,6 +245,10 @@ function ifAllowed(given: Caller, rule: AccessRule, { job, chosen }: Wanted): Re
   return refusal === null ? { ok: true, value: caller } : failure('not_allowed', refusal);
 }
 
+/** Whether the caller may use the routes with this rule. It must not be one that depends on the named job. */
+export const mayUse = (caller: Caller | null, rule: AccessRule): boolean =>
+  caller !== null && ifAllowed(caller, rule, { job: '', chosen: '' }).ok;
+
 /** A person can have several permissions. Returns the caller with the one that is used for this request. */
 function withGrant(caller: Caller, rule: AccessRule, { job, chosen }: Wanted): Caller {
   const [first, ...others] = caller.grants ?? [];

@@ -23,6 +23,14 @@ import { describeError, headerText } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 import { calendarChange } from './calendar-change.ts';
 import { calendarEffects } from './calendar-effects.ts';
 
@@ -42,6 +50,7 @@ const calendar = named(
     name: text,
     days: { ...stringMap, description: 'Names of the days, by date.' },
     jobs: count,
+    version: entryVersion,
     effects: optional({ ...effects, description: `Only after a change that has any. ${effects.description}` }),
   }),
 );
@@ -60,10 +69,16 @@ const listCalendars = route('GET /v1/calendars', {
   tag: 'settings',
   summary: 'List calendars: days that jobs skip, or on which they run.',
   access: 'viewer',
+  query: versionsQuery,
   answers: { 200: ['The calendars, by name.', listOf(calendar)] },
-  handle: (_, services: Pick<Services, 'state'>) =>
-    services.state.list('calendars').map((each) => calendarJson(services, each)),
+  handle: ({ query }, services: Pick<Services, 'state'>) =>
+    services.state
+      .list('calendars')
+      .map((each) => ({ ...calendarJson(services, each), ...versionJson(query, each.days) })),
 });
+
+/** A name that begins like this continues a range or a list, of which only the first day would count. */
+const furtherDate = /^\W*(?:(?:to|until|through|and)\s+)?\d{4}-\d\d?-\d/;
 
 /** Reads the days of a calendar in chronological order, as a map from date to name. */
 const givenDays: Schema<StringMap> = {
@@ -83,6 +98,8 @@ const givenDays: Schema<StringMap> = {
       )
         return reject(field, form);
       if (dayOfDate(date) === null) reject(field, `${JSON.stringify(date)} is not a valid date such as "2026-12-25"`);
+      if (furtherDate.test(label))
+        reject(field, `${date} is followed by another date: write each day in a line of its own`);
       days[date] = label;
     }
     return Object.fromEntries(Object.entries(days).sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -101,12 +118,14 @@ const setCalendar = route('PUT /v1/calendars/:calendar', {
   summary: 'Set the days of a calendar: a list of dates, or an object with a name for each date.',
   access: 'admin',
   bodyBytes: limits.calendarBytes,
+  query: versionQuery,
   body: daysBody,
   invalid: 'calendar_invalid',
   answers: { 200: ['The calendar.', calendar] },
-  errors: ['limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ path, body }, services: Changing) {
+  errors: [entryChanged, 'limit_reached', 'servers_too_old', ...writeCodes],
+  handle({ path, query, body }, services: Changing) {
     checkName(path.calendar);
+    checkVersion(query, 'calendar', services.state.get('calendars', path.calendar)?.days);
     checkCapacity(services, 'calendars', path.calendar);
     return changeDays(services, path.calendar, body.days);
   },

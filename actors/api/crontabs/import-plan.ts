@@ -300,7 +300,8 @@ class ImportPlanner {
   #planJob(line: Line, converted: JsonObject): PlannedLine {
     const services = this.#services;
     const { caller, hasMailServer } = this.#context;
-    const usualName = textOf(converted, 'name');
+    const ownName = textOf(converted, 'name');
+    const usualName = mayAccessJob(caller, ownName) ? ownName : `${caller?.jobs ?? ''}${ownName}`;
     const name = this.#freeName(usualName);
     const job = { ...converted, name };
     const { job: definition, problems } = readJob(job);
@@ -313,7 +314,7 @@ class ImportPlanner {
     if (failure !== null) return refusedLine(line, failure.explanation ?? failure.message ?? failure.code);
     const submitted = submittedJob(decoded.value);
     for (const warning of findWarnings(services, submitted, { unknownKeys: decoded.unknownKeys, hasMailServer }))
-      this.notes.add(warning.text);
+      this.notes.add(`Line ${line.line}: ${warning.text}`);
     const next = computeNextRun(services, submitted);
     return {
       ...placeOf(line),

@@ -5,7 +5,6 @@ import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
-import { actionsOfKind } from '../../../src/state/runs/actions/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
@@ -14,6 +13,7 @@ import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.t
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
 import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.ts';
+import { actionsOfJob } from '../access/actions.ts';
 import type { Caller } from '../access/authentication.ts';
 import { pauseTestFor } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
@@ -33,7 +33,7 @@ export function healthJson(
   const { state, rules } = services;
   const job = known ?? state.job(name);
   if (job === undefined) return {};
-  const { unrepeated, lastDone, schedule, parentJob } = job;
+  const { unrepeated, lastDone, parentJob } = job;
   const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
   const isUndecided = isBehindSuccess && job.heartbeat === null && job.latestOnly === null;
   const undone = findUndoneDueRun(state, name, job);
@@ -55,7 +55,7 @@ export function healthJson(
     ...chainJson(services, caller, job),
     ...instances,
     first_due: firstDueOf(rules, job),
-    actions: actionsOfKind({ runsElsewhere: job.heartbeat !== null, schedule, parentJob }),
+    actions: actionsOfJob(caller, job),
   };
 }
 

@@ -4,6 +4,7 @@ import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import type { ExecutionRecord, Run, RunResult } from '../../../src/state/runs/records.ts';
 import { isRunResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
@@ -112,7 +113,8 @@ function findNamedAttempts(state: StateReads, run: Run): NamedAttempts {
 function startAction(run: Run, first: ExecutionRecord, times: LocalTimes): Action | null {
   const { runStamp, startedBy, result } = run;
   const kind = kindOf(run, times);
-  if (kind === null) return null;
+  // An application plans runs all the time, and those that have succeeded would bury what people have tried.
+  if (kind === null || (startedBy?.how === 'plan' && result === 'succeeded')) return null;
   // The success of such a run doesn't solve the problem.
   const other = isTrialRun(first) ? ' with a different command or environment' : '';
   const end = isRunResult(result) ? results[result] : 'running';
@@ -134,16 +136,18 @@ const stopAction = (run: Run, who: string, attempt: ExecutionRecord, times: Loca
 });
 
 /** Null if no user has started the run. */
-function kindOf({ startedBy, scheduledAtMs: dueMs }: Run, times: LocalTimes): string | null {
+function kindOf(run: Run, times: LocalTimes): string | null {
+  const { startedBy, scheduledAtMs: dueMs } = run;
+  const key = planKeyOf(run);
   switch (startedBy?.how) {
     case 'request':
       return 'Started manually';
     case 'done':
       return `Marked ${times.at(dueMs)} as done`;
     case 'plan':
-      return 'Planned run';
+      return `Planned run ${key ?? ''}`.trim();
     case 'rerun':
-      return `Rerun of ${times.at(dueMs)}`;
+      return `Rerun of ${key ?? times.at(dueMs)}`;
     case 'backfill':
       return `Backfill of ${times.at(dueMs)}`;
     case 'failed_nodes':

@@ -274,7 +274,7 @@ function settingsOf(job: Version | null): ReadonlyMap<string, string> {
   return settings;
 }
 
-type Changing = Pick<Services, 'cluster' | 'state' | 'rules' | 'secrets' | 'writes' | 'pause' | 'nowMs'>;
+export type Changing = Pick<Services, 'cluster' | 'state' | 'rules' | 'secrets' | 'writes' | 'pause' | 'nowMs'>;
 type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
 
 /** Returns the change that is named in the path, or the latest one. If there is none, the request is refused. */
@@ -292,25 +292,17 @@ function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }:
   return { id, type: 'deleted', by, before: readVersion(former), after: null };
 }
 
-const changed = {
-  access: 'operator of the job',
-  answers: { 200: ['The job.', jobSchema, changeId] },
-} as const;
-const changeCodes = ['job_not_found', ...jobWriteCodes] as const;
+export const changed = { access: 'operator of the job', answers: { 200: ['The job.', jobSchema, changeId] } } as const;
+export const changeCodes = ['job_not_found', ...jobWriteCodes] as const;
 
-const restoreChange = route('POST /v1/jobs/:job/changes/:change/restore', {
-  ...changed,
-  id: 'restoreJobChange',
-  summary: 'Restore the settings that a job had after a change. `latest` can replace the id of the latest change.',
-  errors: ['change_not_found', ...changeCodes],
-  handle(input, services: Changing) {
-    const { type, before, after } = findChange(services, input.path);
-    const wanted =
-      (type === 'deleted' ? before : after) ??
-      refuse('change_not_found', 'The settings after this change were too large to be stored.');
-    return applyVersion(input, services, (done) => setVersion(input, services, wanted, done));
-  },
-});
+/** Returns the definition that a job gets if this change is restored. */
+export function findRestored(services: Pick<Services, 'state'>, path: ChangeInput['path']): Version {
+  const { type, before, after } = findChange(services, path);
+  return (
+    (type === 'deleted' ? before : after) ??
+    refuse('change_not_found', 'The settings after this change were too large to be stored.')
+  );
+}
 
 const undoChange = route('POST /v1/jobs/:job/changes/:change/undo', {
   ...changed,
@@ -337,7 +329,7 @@ const undoChange = route('POST /v1/jobs/:job/changes/:change/undo', {
   },
 });
 
-export const jobChangeRoutes = [listChanges, restoreChange, undoChange];
+export const jobChangeRoutes = [listChanges, undoChange];
 
 /** `changesOf` has already checked that the name is valid. */
 const storedJob = ({ state }: Pick<Services, 'state'>, { path }: ChangeInput): JobRecord | undefined =>
@@ -377,7 +369,7 @@ const picked = (job: Version, keys: readonly (keyof JobDefinition)[]): Partial<J
  * Saves this version as if a client had sent it. The job's counters keep their values. If the job was renamed since, it
  * keeps its current name.
  */
-function setVersion(
+export function setVersion(
   input: ChangeInput,
   services: Changing,
   given: Version,
@@ -418,7 +410,7 @@ const isSameDefinition = (latest: Version | null | undefined, version: Version):
   latest != null &&
   definitionFields.every(({ property }) => property === 'disabled' || isSame(latest, version, property));
 
-function applyVersion(
+export function applyVersion(
   { path, caller, call }: ChangeInput,
   services: Changing,
   apply: (done: Done<null>) => void,

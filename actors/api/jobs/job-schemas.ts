@@ -17,8 +17,9 @@ import {
 import { appliedMarks } from '../../../src/state/jobs/applied-records.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
-import { jobActions } from '../../../src/state/runs/actions/actions.ts';
+import { resumeRules } from '../../../src/state/pauses/records.ts';
 import { verdictStates } from '../../../src/state/runs/verdict/verdict-states.ts';
+import { jobActions } from '../access/actions.ts';
 import { attentionGroups } from '../problems/attention/groups.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
@@ -127,6 +128,10 @@ export const listedJobSchema = named('ListedJob', {
       ...flag,
       description: 'With `health`: set if a run waits for the end of a pause.',
     }),
+    pause: optional({
+      ...objectOf({ until: time, on_resume: oneOf(resumeRules) }),
+      description: 'With `health`: of the pauses of its schedule, the one that ends last.',
+    }),
     attention: optional({
       ...oneOf(attentionGroups),
       description: 'With `attention`: the group of the job in `GET /v1/attention`, if it has a row there.',
@@ -145,7 +150,8 @@ export const listedJobSchema = named('ListedJob', {
     }),
     actions: optional({
       ...listOf(oneOf(jobActions)),
-      description: 'How users can start this kind of job. A disabled job has to be enabled first.',
+      description:
+        'With `health`: what the caller can do with the job. `override`: run it with another command or node.',
     }),
     first_due: optional({
       ...time,

@@ -1,12 +1,27 @@
 import { jobName } from '../../../src/common/units.ts';
-import { listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
+import type { JsonObject } from '../../../src/encoding/json-object.ts';
+import { isJsonObject } from '../../../src/encoding/json-object.ts';
+import type { Schema } from '../../../src/encoding/json-schema.ts';
+import { listOf, named, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { definedPart } from '../../../src/state/jobs/definition/defined-part.ts';
 import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { refuse } from '../server/refusals.ts';
+import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
-import { findChanges, settingsJson } from './job-changes.ts';
+import {
+  applyVersion,
+  type Changing,
+  changeCodes,
+  changed,
+  changedSettings,
+  findChanges,
+  findRestored,
+  settingsJson,
+  setVersion,
+} from './job-changes.ts';
 import { jobSchema } from './job-schemas.ts';
+import { mergeEdits } from './merge-edits.ts';
 
 type Versions = Pick<Services, 'state' | 'secrets'>;
 
@@ -43,29 +58,110 @@ const getJobVersion = route('GET /v1/jobs/:job/version', {
   summary: 'Get a job with its `version`. Saving it with `?version=` then fails if somebody else has changed it.',
   access: 'viewer of the job',
   needsLatestState: () => true,
-  query: { since: { ...text, description: 'An earlier version, for `hidden_changes`.' } },
+
   answers: {
-    200: [
-      'The job and its version.',
-      objectOf({
-        version: text,
-        hidden_changes: {
-          ...listOf(text),
-          description: 'The settings in which only a hidden secret has changed, such as `executor_config.headers`.',
-        },
-        job: jobSchema,
-      }),
-    ],
+    200: ['The job and its version.', objectOf({ version: text, job: jobSchema })],
   },
   errors: ['job_not_found'],
-  handle({ path, query }, services: Versions) {
+  handle({ path }, services: Versions) {
     const job = findJob(services, path.job);
     return {
       version: versionOf(services, job),
-      hidden_changes: query.since === undefined ? [] : findHiddenChanges(services, job, query.since),
+
       job: JSON.parse(shownJob(services, job)),
     };
   },
 });
 
-export const jobVersionRoutes = [getJobVersion];
+const settings: Schema<JsonObject> = {
+  type: 'object',
+  read: (given, field) => (isJsonObject(given) ? given : reject(field, `${field} must be a job`)),
+};
+
+const mergeJob = route('POST /v1/jobs/:job/merge', {
+  id: 'mergeJob',
+  summary: 'Combine an edit of an earlier version with the stored job. Nothing is saved.',
+  access: 'viewer of the job',
+  body: {
+    ...objectOf({
+      base: settings,
+      edited: settings,
+      version: optional({ ...text, description: 'The version of `base`.' }),
+    }),
+    example: '{"base":{"name":"backup"},"edited":{"name":"backup","retries":2}}',
+  },
+  invalid: 'job_invalid',
+  answers: {
+    200: [
+      'The combined job, which can be saved with this `version`.',
+      named(
+        'MergedJob',
+        objectOf({
+          version: text,
+          stored: settings,
+          merged: settings,
+          differences: {
+            ...listOf(objectOf({ key: text, theirs: nullable(text), saved: nullable(text) })),
+            description: 'The settings that others have changed, each with their value and that in `merged`.',
+          },
+        }),
+      ),
+    ],
+  },
+  errors: ['job_not_found'],
+  handle({ path, body: { base, edited, version } }, services: Versions) {
+    const job = findJob(services, path.job);
+    const stored = definedPart(JSON.parse(shownJob(services, job)));
+    const hidden = version === undefined ? [] : findHiddenChanges(services, job, version);
+    const { job: merged, differences } = mergeEdits({ base, mine: edited, theirs: stored }, hidden);
+    return {
+      version: versionOf(services, job),
+      stored,
+      merged: definedPart({ ...merged, name: job.name }),
+      differences,
+    };
+  },
+});
+
+const previewRestore = route('GET /v1/jobs/:job/changes/:change/restore', {
+  id: 'previewJobRestore',
+  summary: 'List the settings that restoring a change would change, including those with hidden secrets.',
+  access: 'viewer of the job',
+  needsLatestState: () => true,
+  answers: {
+    200: [
+      'The differences.',
+      objectOf({
+        version: optional({ ...text, description: 'That of the job, unless it is deleted.' }),
+        settings: changedSettings,
+      }),
+    ],
+  },
+  errors: ['job_not_found', 'change_not_found'],
+  handle({ path }, services: Versions) {
+    const wanted = findRestored(services, path);
+    const job = services.state.job(jobName(path.job));
+    if (job === undefined) return { settings: [] };
+    const settings = settingsJson(job, { ...wanted, name: job.name }, (one) => services.secrets.hide(one));
+    return { version: versionOf(services, job), settings };
+  },
+});
+
+const restoreChange = route('POST /v1/jobs/:job/changes/:change/restore', {
+  ...changed,
+  id: 'restoreJobChange',
+  summary: 'Restore the settings that a job had after a change. `latest` can replace the id of the latest change.',
+  query: { version: { ...text, description: 'Fail unless the job still has this version.' } },
+  errors: ['change_not_found', ...changeCodes],
+  handle(input, services: Changing) {
+    const {
+      path,
+      query: { version },
+    } = input;
+    const wanted = findRestored(services, path);
+    const replaces = version === undefined ? undefined : findJobOfVersion(services, path.job, version);
+    return applyVersion(input, services, (done) => setVersion(input, services, wanted, done, replaces));
+  },
+});
+
+export const jobVersionRoutes = [getJobVersion, mergeJob, previewRestore, restoreChange];

@@ -34,12 +34,14 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
+import { pausesInForce } from '../../../src/state/pauses/pauses-in-force.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
+import { lastPauseJson } from '../pauses/pause-json.ts';
 import type { AttentionServices } from '../problems/attention/rows.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
@@ -316,7 +318,10 @@ class JobTexts {
     const stored = job ?? state.forPage(() => state.job(name));
     const runs = stored !== undefined && this.#runs > 0 ? latestRunsJson(state, stored, this.#runs) : {};
     const health = state.forPage(() => healthJson(this.#services, this.#caller, name, stored));
-    const pause = { runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined };
+    const pause = {
+      runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined,
+      pause: stored && lastPauseJson(pausesInForce({ list: () => this.#pauses }, this.#services.nowMs()), stored),
+    };
     return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }
 

@@ -1,4 +1,14 @@
-import { count, flag, listOf, mapOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  mapOf,
+  named,
+  objectOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import { askCodes } from '../server/documentation.ts';
@@ -95,15 +105,26 @@ const previewDrain = route('GET /v1/members/:node/drain', {
   summary: 'List the enabled jobs that only this node can run. If it is drained or cordoned, they do not run.',
   access: 'operator of all jobs',
   answers: {
-    200: ['The number of these jobs, and the names of the first ones.', objectOf({ total: count, jobs: listOf(text) })],
+    200: [
+      'The number of these jobs, and the names of the first ones.',
+      objectOf({
+        total: count,
+        jobs: listOf(text),
+        is_last_server: optional({ ...flag, description: 'Set if no other server is up.' }),
+      }),
+    ],
   },
   errors: ['node_not_found'],
   handle({ path }, services: Pick<Services, 'cluster' | 'jobIndex'>) {
     const { name: node } = findMember(services, path.node);
+    const servers = services.cluster
+      .regionMembers()
+      .filter(({ tags, status }) => tags.server === 'true' && status === 'alive');
+    const isLast = servers.length === 1 && servers[0]?.name === node;
     return ({ answer }) =>
       services.jobIndex((index) => {
         const jobs = index.enabledWhere(runsOnlyOn(services.cluster.regionMembers(), node));
-        answer({ total: jobs.length, jobs: jobs.slice(0, limits.listedLostJobs) });
+        answer({ total: jobs.length, jobs: jobs.slice(0, limits.listedLostJobs), is_last_server: isLast || undefined });
       });
   },
 });

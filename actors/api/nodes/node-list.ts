@@ -1,8 +1,18 @@
 import { oncePerObject } from '../../../src/common/caches.ts';
 import { firstInOrder } from '../../../src/common/first-in-order.ts';
-import { count, listOf, named, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  listOf,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { isRestarting } from '../../../src/state/nodes/handovers.ts';
 import { selectableTags, titleOfStatus } from '../../../src/state/nodes/shown-nodes.ts';
+import { actionsOfNode, nodeActions } from '../access/actions.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -18,7 +28,7 @@ const limits = {
 interface Node {
   readonly member: ClusterMember;
   /** The status of the member, or `restarting`. */
-  readonly status: string;
+  readonly status: ClusterMember['status'] | 'restarting';
   /** The list is sorted by this number, which is lowest for nodes that need attention. */
   readonly urgency: number;
 }
@@ -45,7 +55,14 @@ function findNodes(nodes: readonly Node[], search: string): readonly Node[] {
   });
 }
 
-const listedNodeSchema = named('ListedNode', objectOf({ member: memberSchema, load: nodeLoadSchema }));
+const listedNodeSchema = named(
+  'ListedNode',
+  objectOf({
+    member: memberSchema,
+    load: nodeLoadSchema,
+    actions: { ...listOf(oneOf(nodeActions)), description: 'What the caller can do with the node.' },
+  }),
+);
 
 const someAgentsSchema = objectOf({ count, name: optional({ ...text, description: 'The name of one of them.' }) });
 
@@ -144,8 +161,9 @@ const listNodes = route('GET /v1/nodes', {
         const isFirstPage = found === agents && end <= limits.agentsPerPage;
         const onPage = (isFirstPage ? firstPage : firstInOrder(found, end, compareNodes)).slice(start, end);
         const added = found.filter((node) => node.member.name === query.with && !onPage.includes(node));
-        const toJson = ({ member }: Node) => ({
+        const toJson = ({ member, status }: Node) => ({
           member: listedMemberJson(services, member),
+          actions: actionsOfNode(caller, member, status),
           load: loads.ofNode(member.name, member),
         });
         answer({

@@ -8,6 +8,14 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 
 const limits = {
   /** Maximum number of run summaries, and of recipients of each. A backup contains all of them in one record. */
@@ -26,7 +34,7 @@ const settings = {
   owner: { ...text, description: 'Only jobs of this owner. Empty for all jobs.' },
   to: { ...listOf(text), description: 'Recipients as in `notify.to`: email addresses, chats and named webhooks.' },
 } as const;
-const schema = objectOf({ name: text, ...settings });
+const schema = objectOf({ name: text, ...settings, version: entryVersion });
 
 const summaryInvalid = describeError('summary_invalid', 400, 'The summary is invalid: see the message.');
 const summaryNotFound = describeError(
@@ -46,15 +54,17 @@ const listSummaries = route('GET /v1/summaries', {
   tag: 'settings',
   summary: 'List the daily summaries of runs.',
   access: 'viewer of their jobs',
+  query: versionsQuery,
   answers: {
     200: [
       "The summaries of the caller's jobs, by name. If the caller is not an admin, `***` replaces the secret parts of URLs.",
       listOf(schema),
     ],
   },
-  handle({ caller }, { state, jobIndex }: Pick<Services, 'state' | 'jobIndex'>) {
+  handle({ query, caller }, { state, jobIndex }: Pick<Services, 'state' | 'jobIndex'>) {
     const summaries = state.list('runSummaries').map(shown);
-    if (hasRoleFor(caller, 'admin', '')) return summaries;
+    if (hasRoleFor(caller, 'admin', ''))
+      return summaries.map((summary) => ({ ...summary, ...versionJson(query, summary) }));
     const readable = summaries.map((summary) => ({ ...summary, to: summary.to.map(hideRecipient) }));
     const prefix = caller?.jobs ?? '';
     if (prefix === '') return readable;
@@ -71,6 +81,7 @@ const setSummary = route('PUT /v1/summaries/:summary', {
   tag: 'settings',
   summary: 'Create or replace a daily summary of runs, which is sent by email or to a chat.',
   access: 'admin',
+  query: versionQuery,
   body: {
     ...objectOf({
       at: settings.at,
@@ -83,10 +94,12 @@ const setSummary = route('PUT /v1/summaries/:summary', {
   },
   invalid: summaryInvalid,
   answers: { 200: ['The summary.', schema] },
-  errors: ['servers_too_old', ...writeCodes],
-  handle({ path: { summary: name }, body }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
+  errors: [entryChanged, 'servers_too_old', ...writeCodes],
+  handle({ path: { summary: name }, query, body }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
     const summary = { ...body, name, to: body.to.map(withRecipientKind), sentMs: services.nowMs() };
     checkSummary(summary, services);
+    const stored = services.state.get('runSummaries', name);
+    checkVersion(query, 'summary', stored && shown(stored));
     return propose(services.writes, { type: 'setRunSummary', summary }, () => shown(summary));
   },
 });

@@ -1,16 +1,26 @@
-import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { count, flag, listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { findWebhookProblem } from '../../../src/notifications/outgoing-messages.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import { isInstanceName } from '../../../src/state/jobs/instances/names.ts';
+import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { isWebhookName, webhookNamesIn } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
-import { propose, route } from '../server/route.ts';
+import { propose, replyInSlices, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 
 export const limits = {
   /** Maximum number of named webhooks. A backup contains all of them in one record. */
@@ -36,7 +46,7 @@ const sign = optional({
   ...text,
   description: 'Name of a secret with which messages are signed, in the format of Standard Webhooks.',
 });
-const schema = objectOf({ name: text, ...templates, sign });
+const schema = objectOf({ name: text, ...templates, sign, version: entryVersion });
 
 const webhookInvalid = describeError('webhook_invalid', 400, 'The webhook is invalid: see the message.');
 const webhookNotFound = describeError(
@@ -55,15 +65,18 @@ const listWebhooks = route('GET /v1/webhooks', {
   id: 'getWebhooks',
   summary: 'List the webhooks that jobs can use by name.',
   access: 'viewer',
+  query: versionsQuery,
   answers: {
     200: [
       'The webhooks, by name. If the caller is not an admin, `***` replaces everything that can contain a secret.',
       listOf(schema),
     ],
   },
-  handle({ caller }, { state }: Pick<Services, 'state'>) {
+  handle({ query, caller }, { state }: Pick<Services, 'state'>) {
     const webhooks = state.list('webhooks');
-    return hasRoleFor(caller, 'admin', '') ? webhooks : webhooks.map(hideWebhookSecrets);
+    // Others could use the version to guess what is hidden.
+    if (!hasRoleFor(caller, 'admin', '')) return webhooks.map(hideWebhookSecrets);
+    return webhooks.map((webhook) => ({ ...webhook, ...versionJson(query, webhook) }));
   },
 });
 
@@ -80,6 +93,7 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   summary: 'Create or replace a webhook.',
   access: 'admin',
   bodyBytes: 2 * limits.webhookBytes,
+  query: versionQuery,
   body: objectOf({
     url: templates.url,
     headers: optional(templates.headers),
@@ -89,9 +103,9 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   }),
   invalid: webhookInvalid,
   answers: { 200: ['The webhook.', schema] },
-  errors: ['servers_too_old', ...writeCodes],
+  errors: [entryChanged, 'servers_too_old', ...writeCodes],
   handle(
-    { path, body: { url, headers = [], body, accepted, sign } },
+    { path, query, body: { url, headers = [], body, accepted, sign } },
     services: Pick<Services, 'state' | 'node' | 'writes'>,
   ) {
     const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted, ...(sign ? { sign } : {}) };
@@ -100,6 +114,7 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
         'name',
         'the name of a webhook must consist of lower-case letters, digits, - and _, and have at most 64 characters',
       );
+    checkVersion(query, 'webhook', services.state.get('webhooks', webhook.name));
     const problem = problemOf(webhook, services);
     if (problem !== null) refuse(webhookInvalid, problem);
     return propose(services.writes, { type: 'setWebhook', webhook }, () => webhook);
@@ -118,6 +133,45 @@ const removeWebhook = route('DELETE /v1/webhooks/:webhook', {
     return propose(writes, { type: 'deleteWebhook', name }, () => webhook);
   },
 });
+
+const NAMED_JOBS = 20;
+/** Reading this many jobs takes a few milliseconds. */
+const JOBS_PER_SLICE = 200;
+
+const listUsers = route('GET /v1/webhooks/:webhook/users', {
+  id: 'getWebhookUsers',
+  summary: 'List the jobs and summaries that name a webhook as their recipient.',
+  access: 'admin',
+  answers: {
+    200: [
+      `Their names, for jobs up to ${NAMED_JOBS}.`,
+      objectOf({ jobs: listOf(text), job_count: count, summaries: listOf(text), is_default: flag }),
+    ],
+  },
+  handle: ({ path }, services: Pick<Services, 'state' | 'after'>) =>
+    replyInSlices(services, readUsers(services.state, path.webhook)),
+});
+
+function* readUsers(state: Services['state'], webhook: string) {
+  const isAmong = (recipients: readonly string[]): boolean => webhookNamesIn(recipients).includes(webhook);
+  const jobs: string[] = [];
+  for (const slice of scanInSlices(state, 'jobs', '', JOBS_PER_SLICE)) {
+    jobs.push(
+      ...slice.filter(({ name, notify }) => !isInstanceName(name) && isAmong(notify?.to ?? [])).map(({ name }) => name),
+    );
+    yield;
+  }
+  const summaries = state
+    .list('runSummaries')
+    .filter(({ to }) => isAmong(to))
+    .map(({ name }) => name);
+  return {
+    jobs: jobs.slice(0, NAMED_JOBS),
+    job_count: jobs.length,
+    summaries,
+    is_default: isAmong(defaultRecipientsIn(state)),
+  };
+}
 
 const listWebhookRecipes = route('GET /v1/webhook-recipes', {
   id: 'getWebhookRecipes',
@@ -144,7 +198,7 @@ const listWebhookRecipes = route('GET /v1/webhook-recipes', {
   handle: () => webhookRecipes,
 });
 
-export const webhookRoutes = [listWebhooks, listRecipients, setWebhook, removeWebhook, listWebhookRecipes];
+export const webhookRoutes = [listWebhooks, listRecipients, setWebhook, removeWebhook, listUsers, listWebhookRecipes];
 
 function problemOf(webhook: NamedWebhook, { state, node }: Pick<Services, 'state' | 'node'>): string | null {
   if (Buffer.byteLength(JSON.stringify(webhook)) > limits.webhookBytes)

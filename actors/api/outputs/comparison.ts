@@ -62,7 +62,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
   },
   answers: { 200: ['Both attempts and their differences.', comparisonSchema] },
   errors: ['job_not_found', 'execution_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>) {
+  handle({ path, query }, services: Pick<Services, 'cluster' | 'state' | 'rules' | 'secrets' | 'nowMs'>) {
     const { state, secrets } = services;
     const run = findExecution(services, path);
     const good =

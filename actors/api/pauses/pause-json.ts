@@ -11,9 +11,11 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { hasDueTimes } from '../../../src/schedule/kinds.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
+import { describeSelector, selectorSchema, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { ActivePause } from '../../../src/state/jobs/left-pauses.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { dropsPlanned, resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
 import { selectorJson } from '../jobs/job-selection.ts';
@@ -57,6 +59,7 @@ export const pauseSchema = objectOf({
     description: 'Only when a pause is ended: the ids of other pauses that select some of its jobs.',
   }),
   ended: { ...flag, description: 'True if the pause has ended, and its jobs are just being resumed.' },
+  actions: optional({ ...listOf(oneOf(['resume'])), description: 'Only in the list: what the caller can do.' }),
   waiting_deliveries: optional({ ...count, description: 'Number of webhook deliveries that wait for its end.' }),
   handed_over: optional({
     ...count,
@@ -98,4 +101,11 @@ export function pauseJson(
 export function listActivePauses(state: Pick<StateReads, 'list'>, rules: JobRules): readonly ActivePause[] {
   const active = state.list('schedulePauses').filter(({ isEnded }) => !isEnded);
   return active.map((pause) => ({ id: pause.id, selector: pause.selector, until: pauseJson(pause, rules).until }));
+}
+
+/** Returns the one of these pauses that holds the job longest. Undefined if none does. */
+export function lastPauseJson(pauses: readonly SchedulePause[], job: JobRecord) {
+  if (job.parentJob === '' && !hasDueTimes(job.schedule)) return undefined;
+  const [last] = pauses.filter(({ selector }) => selectsJob(selector, job)).sort((a, b) => b.untilMs - a.untilMs);
+  return last && { until: formatInstant(instantOfMs(last.untilMs)), on_resume: last.onResume };
 }

@@ -1,6 +1,7 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import { count, flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
@@ -20,10 +21,11 @@ import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
-import { propose, route } from '../server/route.ts';
+import { propose, replyInSlices, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
 import { holdPlanned, pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
 import { countHeldDeliveries, countPlannedRuns, findOverlappingPauses } from './paused-jobs.ts';
+import { countSelectedJobs } from './selected-jobs.ts';
 import { findLastSpreadStart, type OwedJob } from './spread-after-pause.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
@@ -48,7 +50,8 @@ const listSchedulePauses = route('GET /v1/schedule-pauses', {
       for (const pause of pauses) {
         const selector = withVisibleNames(pause.selector, isVisible);
         const deliveries = query.deliveries ? yield* countHeldDeliveries(state, pause, isVisible) : undefined;
-        shown.push({ ...pauseJson({ ...pause, selector }, rules), waiting_deliveries: deliveries });
+        const actions = maySelect(caller, 'operator', pause.selector) ? (['resume'] as const) : [];
+        shown.push({ ...pauseJson({ ...pause, selector }, rules), waiting_deliveries: deliveries, actions });
       }
       return shown;
     }
@@ -192,13 +195,45 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       ...(holdsPlanned && { holdsPlanned }),
       ...(holdsPlanned === undefined && !isUpgradingFrom013(state) && usualHold),
     };
-    return propose(writes, { type: 'pauseSchedules', pause }, () => ({ answer }) => {
-      const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
-      const others = state.list('schedulePauses').filter((other) => other.id !== id);
-      runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
-        answer({ ...shown, planned_runs: planned || undefined }),
+    const begin = propose<ValueOf<typeof pauseSchema>>(
+      writes,
+      { type: 'pauseSchedules', pause },
+      () =>
+        ({ answer }) => {
+          const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
+          const others = state.list('schedulePauses').filter((other) => other.id !== id);
+          runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
+            answer({ ...shown, planned_runs: planned || undefined }),
+          );
+        },
+    );
+    function* check() {
+      yield* countSelectedJobs(state, limited, 1);
+      return begin;
+    }
+    return replyInSlices({ after }, check());
+  },
+});
+
+const COUNTED_JOBS = 10_000;
+
+const planPause = route('POST /v1/schedule-pauses/plan', {
+  id: 'planPause',
+  summary: 'Count the jobs that a pause would select.',
+  access: 'operator of their jobs',
+  body: objectOf({ selector: optional(givenSelector) }),
+  invalid: pauseInvalid,
+  answers: { 200: ['The number.', objectOf({ jobs: count, has_more: flag })] },
+  handle({ body: { selector = everyJob }, caller }, services: Pick<Services, 'state' | 'after'>) {
+    function* read() {
+      const jobs = yield* countSelectedJobs(
+        services.state,
+        limitSelector(selector, caller, 'operator'),
+        COUNTED_JOBS + 1,
       );
-    });
+      return { jobs: Math.min(jobs, COUNTED_JOBS), has_more: jobs > COUNTED_JOBS };
+    }
+    return replyInSlices(services, read());
   },
 });
 
@@ -318,5 +353,6 @@ export const schedulePauseRoutes = [
   listPausedJobs,
   getSpread,
   pauseSchedules,
+  planPause,
   resumeSchedules,
 ];

@@ -16,6 +16,14 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 
 const limits = {
   /** Largest size of a pool. No cluster runs this many executions concurrently. */
@@ -33,6 +41,7 @@ const pool = named(
       description: 'Maximum number of concurrent attempts; null: no limit.',
     },
     rate: optional({ ...text, description: 'Maximum number of attempts that start in a period, such as `100/m`.' }),
+    version: entryVersion,
     jobs: { ...count, description: 'Number of jobs in the pool.' },
     running: count,
     waiting: { ...count, description: 'Number of attempts that wait for capacity in the pool or on their node.' },
@@ -48,13 +57,21 @@ const poolJson = ({ name, size, rate, jobs, running, waitingForNode, waiting }: 
   waiting: waiting + waitingForNode,
 });
 
+/** Undefined if the pool only exists because jobs name it. */
+const limitsOf = (one: PoolRecord | undefined) =>
+  one === undefined || one.size === null ? undefined : [one.size, one.rate];
+
 const listPools = route('GET /v1/pools', {
   id: 'getPools',
   tag: 'settings',
   summary: 'List pools that have a size or are used by a job.',
   access: 'viewer',
+  query: versionsQuery,
   answers: { 200: ['The pools, by name.', listOf(pool)] },
-  handle: (_, { state }: Pick<Services, 'state'>) => state.list('pools', '', limits.listedPools).map(poolJson),
+  handle: ({ query }, { state }: Pick<Services, 'state'>) =>
+    state
+      .list('pools', '', limits.listedPools)
+      .map((one) => ({ ...poolJson(one), ...versionJson(query, limitsOf(one)) })),
 });
 
 const givenRate = {
@@ -67,18 +84,20 @@ const setPool = route('PUT /v1/pools/:pool', {
   tag: 'settings',
   summary: 'Set the maximum number of concurrent attempts in a pool, and their rate.',
   access: 'admin',
+  query: versionQuery,
   body: {
     ...objectOf({ size: integer(1, limits.maxPoolSize), rate: optional(givenRate) }),
     example: '{"size":5}',
   },
   invalid: 'pool_invalid',
   answers: { 200: ['The pool.', pool] },
-  errors: ['servers_too_old', ...writeCodes],
-  handle({ path, body }, services: Changing) {
+  errors: [entryChanged, 'servers_too_old', ...writeCodes],
+  handle({ path, query, body }, services: Changing) {
     const problem = poolNameError(path.pool);
     if (problem !== null) reject('name', problem);
     const invalidRate = body.rate ? rateError(body.rate) : null;
     if (invalidRate !== null) reject('rate', invalidRate);
+    checkVersion(query, 'pool', limitsOf(services.state.get('pools', path.pool)));
     return changeLimits(services, path.pool, body.size, body.rate);
   },
 });

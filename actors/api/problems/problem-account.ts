@@ -25,6 +25,7 @@ import { firstUndonePlans } from '../../../src/state/runs/unrepeated/undone-plan
 import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import type { VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../access/authentication.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
 import { nodeErrorsJson } from '../jobs/nodes/read-nodes.ts';
@@ -40,7 +41,15 @@ import { route } from '../server/route.ts';
 import { sharedOutageJson } from './down-together.ts';
 import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
-import { acknowledgementJson, causeJson, isRunning, jobProblemJson, type Situation } from './problem-views.ts';
+import {
+  acknowledgementJson,
+  causeJson,
+  isRunning,
+  jobProblemJson,
+  type Situation,
+  titleOfRemoval,
+  withUndoneKey,
+} from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 import { isShownWithoutJobs } from './visibility.ts';
 
@@ -71,7 +80,7 @@ const getProblem = route('GET /v1/problems/:problem', {
           services,
           () => false,
           (activity) => {
-            const situation = { state, nowMs: nowMs(), prefix, times, activity };
+            const situation = { state, nowMs: nowMs(), prefix, times, activity, caller, cluster: services.cluster };
             // If none of its jobs has recovered, the list of open problems already has them all.
             const known = open.find((one) => one.problem.id === problem.id && one.jobs.length === problem.jobs)?.jobs;
             const outage = problem.jobs === 0 ? sharedOutageJson(open, problem.id, prefix) : undefined;
@@ -214,14 +223,14 @@ function* readNodeErrors(sources: VerdictSources, jobs: readonly OwnedJob[]) {
 function* readAccount(
   sources: DateSources & JobSources & VerdictSources,
   problem: Problem,
-  situation: Situation,
+  situation: Situation & { readonly caller: Caller | null },
   known: readonly OwnedJob[] | undefined,
 ): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
   const isVisible = ({ job }: { readonly job: JobName }): boolean => job.startsWith(prefix);
   const jobs = known?.filter(isVisible) ?? (yield* readJobs(sources, problem.id, isVisible));
   if (jobs.length === 0 && !isShownWithoutJobs(state, problem, prefix, '')) return null;
-  const open = jobs.filter(({ end }) => end === null);
+  const open = jobs.filter(({ end }) => end === null).map((one) => withUndoneKey(state, one));
   const listed = [...open, ...jobs.filter(({ end }) => end !== null)].slice(0, limits.entriesOfProblem);
   const acknowledged = validAcknowledgement(
     problem,
@@ -263,16 +272,18 @@ function* readAccount(
     yield;
   }
   const { unrepeated, counts } = yield* readUnrepeated(state, problem, jobs);
+  const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
-    ...headJson({ problem: seenBy(problem, prefix), jobs }, times),
+    ...head,
+    title: titleOfRemoval(situation.cluster, problem) ?? head.title,
     timezone: times.zone.name,
     node: nodeOfCause(problem.cause),
     acknowledged: acknowledgementJson(acknowledged),
     cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
-    not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, run)) },
+    not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, situation.caller, run)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),
     node_errors: nodeErrors.length === 0 ? undefined : nodeErrors,
     jobs: shown,

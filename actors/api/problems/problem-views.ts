@@ -1,7 +1,8 @@
-import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { type JobName, nodeName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -11,12 +12,19 @@ import type {
   AffectedJob,
   JobAlarm,
   PlanTrouble,
+  Problem,
   RunEvidence,
 } from '../../../src/state/problems/records.ts';
+import { troubleOfFailure } from '../../../src/state/problems/run-troubles.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { isAnyKeyRepeated } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
+import type { ExecutionRecord, Run } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { findUndonePlan, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { ClusterView } from '../nodes/cluster-view.ts';
+import { isRemovedNode, liveTagsOf } from '../nodes/member-views.ts';
 import type { Activity } from '../runs/activity.ts';
 import { endingJson, usualDurations } from '../runs/execution-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
@@ -33,6 +41,7 @@ export interface Situation {
   /** Formats times in the zone of the cluster. */
   readonly times: LocalTimes;
   readonly activity: Activity;
+  readonly cluster: ClusterView;
 }
 
 /** Whether a job is running, or will be started by a rerun. A run that can't start isn't running. */
@@ -53,6 +62,21 @@ function leadOf({ condition, latest, awaits, end, alarms, plans }: AffectedJob) 
   if (hasRuns) return { latest };
   const alarm = (alarms.findLast(({ isOver }) => !isOver) ?? alarms.at(-1))?.alarm;
   return alarm === undefined ? {} : { alarm };
+}
+
+/** The latest failure of a planned run may have been repaired since. A key that is still not done then stands for the job. */
+export function withUndoneKey<Job extends AffectedJob>(state: StateReads, affected: Job): Job {
+  const { job, plans, latest } = affected;
+  if (plans === undefined || plans.notDone === 0 || latest?.run.runStamp == null) return affected;
+  const failed = state.get('runs', keyOfRun(job, latest.run.runStamp))?.purpose;
+  if (failed !== undefined && findUndonePlan(state, job, failed) !== undefined) return affected;
+  const [undone] = lastUndonePlans(state, job, 1);
+  const run = undone?.runStamp === undefined ? undefined : state.get('runs', keyOfRun(job, undone.runStamp));
+  const reads = {
+    output: (one: ExecutionRecord) => state.output(one),
+    executionsOf: (one: Run) => state.executionsOfRun(one),
+  };
+  return { ...affected, latest: run === undefined ? null : troubleOfFailure(reads, run).evidence };
 }
 
 const statesByFlow = { moving: 'missed', overdue: 'late', failing: 'failed' } as const;
@@ -77,7 +101,8 @@ export function rankOf(affected: AffectedJob): number {
 export const describeAlarm = ({ event, limit, explanation }: JobAlarm): string =>
   `${{ slow: 'it has been running for more than', overdue: 'it has not succeeded for', deadline: 'it was not done by' }[event]} ${limit}${explanation === '' ? '' : `: ${explanation}`}`;
 
-export function jobProblemJson(affected: AffectedJob, { state, nowMs }: Situation): ShownProblem {
+export function jobProblemJson(given: AffectedJob, { state, nowMs }: Situation): ShownProblem {
+  const affected = withUndoneKey(state, given);
   const { job, sinceMs, alarms } = affected;
   const { condition, latest, alarm, plans } = leadOf(affected);
   const raised = alarms.findLast((one) => !one.isOver && one.alarm.event !== 'slow')?.alarm;
@@ -177,6 +202,17 @@ function nextOf(state: StateReads, name: JobName): string | undefined {
 export const acknowledgementJson = (one: Acknowledgement | undefined) =>
   one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
 
+function lacksNode({ state, cluster }: Situation, name: JobName): boolean {
+  const job = state.job(name);
+  return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
+}
+
+/** To the servers, a node that somebody removes during a run looks like one that goes down. */
+export function titleOfRemoval(cluster: ClusterView, { cause }: Problem): string | undefined {
+  const isRemoved = cause.code === 'node_down' && isRemovedNode(cluster, nodeName(cause.key));
+  return isRemoved ? `Node ${cause.key} was removed` : undefined;
+}
+
 /** The job that represents a problem: the latest one among those with the worst trouble. */
 export const leadingJob = (jobs: readonly OwnedJob[]): OwnedJob | undefined =>
   jobs.reduce<OwnedJob | undefined>(
@@ -216,8 +252,9 @@ export function causeJson(
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
+    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead.job)) || undefined,
     state: stateOf(lead),
-    title: titleOfProblem(seenWith(problem, jobs), times),
+    title: titleOfRemoval(situation.cluster, problem) ?? titleOfProblem(seenWith(problem, jobs), times),
     since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),
@@ -225,7 +262,7 @@ export function causeJson(
     job_count: jobs.length,
     running: jobs.filter((one) => isRunning(one, situation)).length,
     owners: [...ofOwners.keys()].filter((owner) => owner !== '').sort(),
-    context: leadOf(lead).latest?.context ?? [],
+    context: leadOf(withUndoneKey(state, lead)).latest?.context ?? [],
     latest: jobProblemJson(lead, situation),
     emails: emails && [...new Set(emails)].sort(),
     started_late: startedLate || undefined,

@@ -72,6 +72,7 @@ const listProblems = route('GET /v1/problems', {
               settings: settingsDifferences(cluster.regionMembers()),
               ...problemsJson([...outage, ...open], view, {
                 state,
+                cluster,
                 prefix: view.prefix,
                 times,
                 activity,

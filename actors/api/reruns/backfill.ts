@@ -37,10 +37,12 @@ import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { shortLists, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
+import { openingTimeOf } from '../schedules/opening-time.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
@@ -87,10 +89,15 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
                 description:
                   'Set with `unknown` if the job may have succeeded for this time, but the result is no longer stored.',
               }),
+              starts_at: optional({ ...time, description: "If its run waits for the job's `hours`: when it starts." }),
               next_attempt: optional(nextAttempt),
               repeated_by: optional(repeatedBy),
             }),
           ),
+          opens_at: optional({
+            ...time,
+            description: "Only outside the job's `hours`: until then, the runs of a backfill wait.",
+          }),
           under_way: orNull(
             objectOf({
               total: {
@@ -101,6 +108,10 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
               running: count,
               finished: { ...count, description: 'Number of runs that have succeeded or failed.' },
               cancelled: { ...count, description: 'Number of runs that will not start.' },
+              waits_until: optional({
+                ...time,
+                description: "Set if none runs, because they wait for the job's `hours`.",
+              }),
               stopping: { ...flag, description: 'True if the backfill was cancelled, and its active runs continue.' },
             }),
           ),
@@ -114,14 +125,17 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     const range = rangeIn(query, services, job);
     if (job.perNode === true) return replyInSlices(services, readInstanceTimes(services, job.name, range));
     const backfill = readBackfill(services.state, job.name);
+    const opensAt = openingTimeOf(services.rules, job, services.nowMs());
     return {
       due_times: dueTimesJson(services, job, range),
+      opens_at: opensAt,
       under_way: backfill && {
         total: backfill.total,
         left: backfill.left.length,
         running: backfill.running,
         finished: backfill.finished,
         cancelled: backfill.cancelled,
+        waits_until: job.executionsRunning === 0 ? opensAt : undefined,
         stopping: backfill.isStopping,
       },
     };
@@ -141,6 +155,7 @@ function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
       time: formatInstant(instant, offsetSeconds),
       state: result === 'uncertain' ? ('unknown' as const) : result,
       may_have_succeeded: result === 'uncertain' || undefined,
+      starts_at: work && awaitsItsTime(work, services.nowMs()) ? timeOf(work.dueAtMs) : undefined,
       next_attempt: work && shownAttempt(services, work),
       repeated_by: repetitionOf(dueMs, null),
     };

@@ -20,6 +20,7 @@ import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.t
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { findUndonePlan, isPlannedWork } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { Caller } from '../access/authentication.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
@@ -115,7 +116,7 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
             runs: countRuns(all),
             jobs: jobsIn(all).length,
             blocked_jobs: left,
-            blocked: blocked.length === 0 ? undefined : blockedJson(services, blocked),
+            blocked: blocked.length === 0 ? undefined : blockedJson(services, caller, blocked),
           };
           return proposeInOrder(writes, body.dry_run === true ? [] : commandsOf(all, nowMs()), () => answer);
         });
@@ -226,7 +227,11 @@ function* blockedItemsOf(
   return all.slice(selected.length);
 }
 
-function blockedJson(services: Pick<Services, 'state' | 'rules'>, items: readonly DismissItem[]) {
+function blockedJson(
+  services: Pick<Services, 'state' | 'rules'>,
+  caller: Caller | null,
+  items: readonly DismissItem[],
+) {
   const { state } = services;
   const firstItems = items.slice(0, LISTED_BLOCKED_RUNS);
   const first = firstItems
@@ -235,7 +240,7 @@ function blockedJson(services: Pick<Services, 'state' | 'rules'>, items: readonl
   const runs = first.flatMap(({ job: name, work }) => {
     const job = state.job(name);
     const run = job && findUnrepeated(state, job, work);
-    return run === undefined ? [] : unrepeatedJson(services, run);
+    return run === undefined ? [] : unrepeatedJson(services, caller, run);
   });
   return { total: countRuns(items), runs };
 }

@@ -24,7 +24,6 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
 import { includesPlans, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
-import { actionsOfListed, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -40,6 +39,8 @@ import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts'
 import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { type UnreadCounts, UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { actionsOfListed, isRepeatable, runActions } from '../access/actions.ts';
+import type { Caller } from '../access/authentication.ts';
 import { local } from '../access/authentication.ts';
 import { withUndoneInstances } from '../jobs/nodes/undone-instances.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
@@ -159,15 +160,18 @@ export class JobTally {
     this.selected += runs;
     this.unblocked += runs - blocked;
     const job = this.#state.job(this.oldest.job);
-    if (job?.latestOnly !== true && job?.heartbeat === null) this.repeatable += runs - blocked;
+    if (job?.latestOnly !== true && job !== undefined && isRepeatable(job, null)) this.repeatable += runs - blocked;
   }
 
   #countRepeatable(own: readonly UnrepeatedRun[]): void {
     const name = this.oldest.job;
     const mayBeRefused =
-      this.listed > 1 || own.some(({ purpose }) => purpose.id !== '') || this.#state.get('pings', name) !== undefined;
+      this.listed > 1 ||
+      own.some(({ purpose }) => purpose.id !== '') ||
+      this.#state.get('pings', name) !== undefined ||
+      this.#state.listedJob(name)?.disabled === true;
     const job = mayBeRefused ? this.#state.job(name) : undefined;
-    const isAllowed = (run: UnrepeatedRun): boolean => job === undefined || actionsOfListed(job, run).includes('rerun');
+    const isAllowed = (run: UnrepeatedRun): boolean => job === undefined || isRepeatable(job, run);
     if (job?.latestOnly === true) {
       this.#needed = latestForEachNode([...this.#needed, ...own], ({ nodes }) => nodes);
       this.repeatable = this.#needed.filter(isAllowed).length;
@@ -273,11 +277,15 @@ export const unrepeatedSchema = named(
       description:
         'Only with `blocks`: the time whose work the run does, and the date with which it can be marked as done.',
     }),
-    actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
+    actions: { ...listOf(oneOf(runActions)), description: 'What the caller can do with the run.' },
   }),
 );
 
-export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> {
+export function unrepeatedJson(
+  sources: DateSources,
+  caller: Caller | null,
+  run: UnrepeatedRun,
+): ValueOf<typeof unrepeatedSchema> {
   const job = sources.state.job(run.job);
   return {
     job: run.job,
@@ -298,7 +306,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     reason: run.reason && explainSkip(run.reason).text,
     is_heartbeat: job?.heartbeat ? true : undefined,
     is_earlier: job && isSetApart(sources.state, job, run) ? true : undefined,
-    actions: job === undefined ? [] : actionsOfListed(job, run),
+    actions: job === undefined ? [] : actionsOfListed(caller, job, run),
   };
 }
 
@@ -423,7 +431,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       if (tally !== undefined) addJob(tally);
       const folded = blockedRows && (yield* blockedRows.fold(state, runsOfJob, (run) => list([run])));
       const runs = yield* mapInSlices(cut(), RUNS_PER_SLICE, (run) => ({
-        ...unrepeatedJson(services, run),
+        ...unrepeatedJson(services, caller, run),
         job_runs: runsOfJob.get(run.job),
         ...(blockedRows && foldedRowJson(services, run, blockedRows.blockedBy(run.job))),
       }));

@@ -37,12 +37,13 @@ import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { explainedJson, listedMarksJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
-import type { Clock } from '../server/clock.ts';
+import type { Services } from '../server/services.ts';
 import { parentInputOf } from './parent-input.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
@@ -180,9 +181,14 @@ const progress = {
   succeeded: count,
   failed: count,
   cancelled: count,
+  waits_until: optional({
+    ...time,
+    description: "If a step waits for its job's `hours`: when the last such step starts.",
+  }),
   remaining_ms: optional({
     ...count,
-    description: 'Roughly how long the rerun still takes at its rate so far. Omitted before the first step has ended.',
+    description:
+      'Roughly how long the rerun still takes at its rate so far. Omitted before the first step has ended, and with `waits_until`.',
   }),
 };
 
@@ -195,6 +201,7 @@ const steps = listOf(
       description:
         'While the step is running: the number of nodes on which it is pending, has succeeded or has failed.',
     }),
+    starts_at: optional({ ...time, description: "If its run waits for the job's `hours`: when it starts." }),
     launch: {
       ...nullable(text),
       description: 'Id of the run that the step has started, which is the `group` of its attempts.',
@@ -326,8 +333,30 @@ function stateOf({ stoppedAtMs, endedAtMs }: Rerun) {
   return stoppedAtMs === null ? 'finished' : 'stopped';
 }
 
+/** Returns when the run of a step starts, if it waits for the hours of its job. */
+function heldStartOf(
+  state: StateReads,
+  { planned, state: step, runStamp }: RerunStep,
+  nowMs: WallMs,
+): WallMs | undefined {
+  if (step !== 'running' || (state.job(planned.job)?.hours ?? null) === null) return undefined;
+  return state.openWork(planned.job).find((work) => work.runStamp === runStamp && awaitsItsTime(work, nowMs))?.dueAtMs;
+}
+
+/** Only the first steps are examined, so that the progress of a long rerun stays cheap. */
+function lastHeldStart(state: StateReads, rerun: Rerun, nowMs: WallMs): WallMs | undefined {
+  const steps = rerun.running === 0 ? [] : state.list('rerunSteps', stepsPrefix(rerun), STEPS_PER_SLICE);
+  return steps.flatMap((one) => heldStartOf(state, one, nowMs) ?? []).sort((a, b) => b - a)[0];
+}
+
 /** Formats a rerun with its progress. If the rerun was stopped, steps that had not started count as cancelled. */
-export function summaryJson(rerun: Rerun, first: RerunStep | undefined, nowMs: WallMs): ValueOf<typeof rerunSummary> {
+export function summaryJson(
+  sources: Pick<Services, 'state' | 'nowMs'>,
+  rerun: Rerun,
+  first: RerunStep | undefined,
+): ValueOf<typeof rerunSummary> {
+  const nowMs = sources.nowMs();
+  const heldMs = lastHeldStart(sources.state, rerun, nowMs);
   const { id, kind, plan, who, request, atOnce, total, running, succeeded, failed, startedAtMs, endedAtMs } = rerun;
   const left = total - running - succeeded - failed - rerun.cancelled;
   const ended = succeeded + failed;
@@ -349,8 +378,11 @@ export function summaryJson(rerun: Rerun, first: RerunStep | undefined, nowMs: W
     succeeded,
     failed,
     cancelled: rerun.cancelled + (isActive ? 0 : left),
+    waits_until: heldMs === undefined ? undefined : timeOf(heldMs),
     remaining_ms:
-      isActive && ended > 0 ? Math.round((Math.max(0, nowMs - startedAtMs) * (left + running)) / ended) : undefined,
+      isActive && ended > 0 && heldMs === undefined
+        ? Math.round((Math.max(0, nowMs - startedAtMs) * (left + running)) / ended)
+        : undefined,
   };
 }
 
@@ -362,7 +394,7 @@ function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: R
 
 /** `leftOut`: requested runs that the rerun doesn't repeat. */
 export function* rerunJson(
-  sources: DateSources & Pick<Clock, 'nowMs'>,
+  sources: DateSources & Pick<Services, 'state' | 'nowMs'>,
   rerun: Rerun,
   steps: readonly RerunStep[],
   leftOut?: readonly LeftOutRuns[],
@@ -370,15 +402,17 @@ export function* rerunJson(
 ): TimeSliced<ValueOf<typeof startedRerun>> {
   const isActive = isRerunActive(rerun);
   return {
-    ...summaryJson(rerun, first, sources.nowMs()),
+    ...summaryJson(sources, rerun, first),
     steps: yield* mapInSlices(steps, STEPS_PER_SLICE, (step) => {
       const { planned, state, runStamp, endedAtMs } = step;
       const wasStopped = state === 'waiting' && !isActive;
+      const heldMs = heldStartOf(sources.state, step, sources.nowMs());
       const reason = wasStopped ? because('rerun_stopped') : step.reason;
       return {
         ...plannedFields(sources, planned),
         state: wasStopped ? ('cancelled' as const) : state,
         nodes: nodesOf(sources.state, step),
+        starts_at: heldMs === undefined ? undefined : timeOf(heldMs),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
         reason: reasonText(reason),

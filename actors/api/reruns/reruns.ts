@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
   allOptional,
   flag,
@@ -16,11 +16,9 @@ import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definiti
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { findCausedRuns } from '../../../src/state/reruns/caused-runs.ts';
 import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
 import { FoldedPlans, limits as foldLimits } from '../../../src/state/reruns/fold-plans.ts';
-import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
   type Planner,
@@ -34,13 +32,8 @@ import { planRedo } from '../../../src/state/reruns/redo.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
-import { childrenOf, parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { findOwedParts } from '../../../src/state/runs/chains/partly-done-steps.ts';
-import {
-  describePausedSteps,
-  describeRunAfterPause,
-  describeRunWithoutParents,
-} from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
@@ -48,7 +41,7 @@ import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-re
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
-import { findUndoneDueRun } from '../jobs/health-json.ts';
+import { notesOnNewRun } from '../runs/new-run-notes.ts';
 import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -169,7 +162,11 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       const jobs = yield* plannedJobs(services, plan, { fresh, caused }, isVisible);
       const shown = planJson(services, request, plan, isVisible);
       const withoutNodes = yield* notesOnMissingNodes(services, plan, isVisible);
-      const notes = [...shown.notes, ...withoutNodes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))];
+      const notes = [
+        ...shown.notes,
+        ...withoutNodes,
+        ...fresh.flatMap((job) => notesOnNewRun(services, caller, job).map((message) => ({ job, message }))),
+      ];
       return { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
     }
     return planned(
@@ -183,22 +180,6 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     );
   },
 });
-
-function notesOnNewRun({ state, nowMs }: Planning, caller: Caller | null, name: JobName) {
-  const job = state.job(name);
-  if (job === undefined) return [];
-  const messages: string[] = [];
-  // A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again.
-  if (job.latestOnly !== true && findUndoneDueRun(state, name, job) !== undefined)
-    messages.push(
-      'this starts an additional run. The latest due run is not done, and stays listed: to do its work, use Rerun',
-    );
-  if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(describeRunAfterPause(name));
-  if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
-  const paused = findPausedSteps(state, name, nowMs()).filter(pauseTestFor(caller));
-  if (paused.length > 0) messages.push(describePausedSteps(paused));
-  return messages.map((message) => ({ job: name, message }));
-}
 
 const startRerun = route('POST /v1/reruns', {
   id: 'startRerun',
@@ -383,9 +364,7 @@ const listReruns = route('GET /v1/reruns', {
         for (const rerun of rerunsOf(services.state, kind).toReversed()) {
           const visible = visibleTo(caller, services, rerun);
           if (visible !== null)
-            shown.push(
-              summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(services.state, rerun), services.nowMs()),
-            );
+            shown.push(summaryJson(services, visible.rerun, visible.steps?.[0] ?? firstStepOf(services.state, rerun)));
           yield;
         }
         return shown;
@@ -435,11 +414,7 @@ const stopRerun = route('DELETE /v1/reruns/:rerun', {
       );
     const { id } = rerun;
     return propose(services.writes, { type: 'stopRerun', nowNs: wallNsOf(services.nowMs()), id }, () =>
-      summaryJson(
-        services.state.get('reruns', rerunKey(id)) ?? rerun,
-        firstStepOf(services.state, rerun),
-        services.nowMs(),
-      ),
+      summaryJson(services, services.state.get('reruns', rerunKey(id)) ?? rerun, firstStepOf(services.state, rerun)),
     );
   },
 });

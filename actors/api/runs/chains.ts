@@ -18,6 +18,7 @@ import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.
 import type { RunResult } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../access/authentication.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
@@ -91,7 +92,7 @@ const getChain = route('GET /v1/runs/:run/chain', {
     const reading = readChain(services.state, findRun(services, path.run, caller), isVisible);
     return ({ reply }) =>
       runInSlices(reading, services.after, (chain) =>
-        reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, chain, timezone))),
+        reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, caller, chain, timezone))),
       );
   },
 });
@@ -129,7 +130,7 @@ const listChains = route('GET /v1/jobs/:job/chains', {
           const chosen = found.find(({ isSelected }) => isSelected);
           if (selected !== null && chosen === undefined) return refuse(runNotFound);
           return {
-            chain: chosen && chainJson(services, chosen.chain, timezone),
+            chain: chosen && chainJson(services, caller, chosen.chain, timezone),
             neighbours: found.map(({ runStamp, chain: { runs }, isSelected }) => ({
               run: runId(runStamp),
               from: timeOf(periodOf(runs, services.nowMs())[0]),
@@ -146,6 +147,7 @@ export const chainRoutes = [getChain, listChains];
 
 function chainJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  caller: Caller | null,
   { runs, isCut }: Chain,
   timezone: string | undefined,
 ): ValueOf<typeof chainSchema> {
@@ -164,7 +166,7 @@ function chainJson(
     to: timeOf(toMs),
     not_repeated: [
       ...new Map(runs.flatMap(({ unrepeated: run }) => (run ? [[run.job, run] as const] : []))).values(),
-    ].map((run) => unrepeatedJson(services, run)),
+    ].map((run) => unrepeatedJson(services, caller, run)),
     complete: !isCut,
     runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
   };

@@ -24,6 +24,7 @@ import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
+import { isRemovedNode } from '../nodes/member-views.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
@@ -163,7 +164,7 @@ export const NO_OUTPUT = new Uint8Array(0);
  * also names the run that has repeated it.
  */
 export function recentExecutions(
-  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'>,
   job: JobName | null = null,
 ): (record: ExecutionRecord) => ValueOf<typeof recentExecutionSchema> {
   const { state } = services;
@@ -186,6 +187,7 @@ export function recentExecutions(
       owner: isRunning ? state.listedJob(record.job)?.owner || undefined : undefined,
       ...resultJson(record),
       ...failureJson(state, record),
+      node_removed: (record.state.type === 'lost' && isRemovedNode(services.cluster, record.node)) || undefined,
       next_attempt: nextAttempt(record),
       repeated_by: repetitionOf?.(record.scheduledAtMs, record.runStamp),
     });

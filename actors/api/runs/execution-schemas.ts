@@ -42,6 +42,10 @@ const execution = {
   trigger,
   started_by: startedBy,
   key: plannedKey,
+  node_removed: optional({
+    ...flag,
+    description: 'Set if the attempt is lost, and its node was removed from the cluster.',
+  }),
   late_end: optional({
     ...oneOf(['success', 'failed']),
     description: 'The result, if the node or the application reported it after another one had been recorded.',

@@ -351,7 +351,7 @@ type ExecutionsQuery = ReturnType<typeof executionsQuery>;
 const listSchema = listOf(either(recentExecutionSchema, unrunLaunchSchema, waitingExecutionSchema));
 type AnswerEach = Responder<ValueOf<typeof listSchema>>['answerEach'];
 
-type Reads = Pick<Services, 'state' | 'rules' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'>;
+type Reads = Pick<Services, 'cluster' | 'state' | 'rules' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'>;
 
 /**
  * Running and late executions are ordered by their launch, and finished ones by their end. Launches that were missed or

@@ -9,9 +9,11 @@ import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
 import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { formatInZone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../access/authentication.ts';
 import { openingTimeOf } from '../schedules/opening-time.ts';
 import { replyInSlices, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
+import { notesOnNewRun } from './new-run-notes.ts';
 
 /* Lets the command line and the web interface offer `queue` before they start a manual run. */
 
@@ -33,17 +35,18 @@ const getObstacles = route('GET /v1/jobs/:job/obstacles', {
         away_nodes: { ...listOf(text), description: 'The nodes of the job that are offline or cordoned.' },
         all_nodes_away: { ...flag, description: 'Whether no other node can run the job, so that a run is refused.' },
         can_queue: { ...flag, description: 'False if the job is disabled.' },
+        notes: { ...listOf(text), description: 'What else to know before the start, such as that another run waits.' },
       }),
     ],
   },
   errors: ['job_not_found'],
-  handle({ path }, services: Sources) {
+  handle({ path, caller }, services: Sources) {
     const job = findJobOrInstance(services, path.job);
-    return replyInSlices(services, readObstacles(services, job));
+    return replyInSlices(services, readObstacles(services, caller, job));
   },
 });
 
-function* readObstacles(sources: Sources, job: JobRecord) {
+function* readObstacles(sources: Sources, caller: Caller | null, job: JobRecord) {
   const { away, hasOthers } = yield* findAwayNodes(sources, job);
   return {
     opens_at: openingTimeOf(sources.rules, job, sources.nowMs()),
@@ -51,6 +54,7 @@ function* readObstacles(sources: Sources, job: JobRecord) {
     away_nodes: away,
     all_nodes_away: away.length > 0 && !hasOthers,
     can_queue: !job.disabled,
+    notes: notesOnNewRun(sources, caller, job.name),
   };
 }
 

@@ -1,12 +1,13 @@
 import { executionId } from '../../../src/common/units.ts';
-import { flag, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, named, objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
 import { findPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasBegun, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
-import { openRepetitionOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
+import { openRepetitionOf, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { isRepeatable, offered, planActions } from '../access/actions.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -24,6 +25,7 @@ const plannedWork = named(
       ...unrepeatedSchema,
       description: 'Set if its work is not done. It selects exactly this run for a rerun or a dismissal.',
     }),
+    actions: { ...listOf(oneOf(planActions)), description: 'What the caller can do with this key.' },
   }),
 );
 
@@ -33,7 +35,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
   access: 'viewer of the job',
   answers: { 200: ['What is stored about the work of this key.', plannedWork] },
   errors: ['job_not_found', 'planned_run_not_found'],
-  handle({ path }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+  handle({ path, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
     const { state, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
     const planned =
@@ -47,12 +49,22 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const waiting = attempts.find(({ isHeld, dueAtMs }) => isHeld || dueAtMs <= nowMs());
     const isPlanned = planned.result === null && !hasBegun(planned);
     const isHeld = isPlanned && state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
+    const repeating = openRepetitionOf(state, planned) !== undefined;
+    const phase = phaseOf(state, planned);
+    const waits = phase === 'queued' || phase === 'retrying';
     return {
       run: stored && runId(ref.runStamp),
       execution: last && executionId(last.stamp, last.node),
-      repeating: openRepetitionOf(state, planned) !== undefined,
+      repeating,
       waits: isHeld ? heldPlanReason : waiting && waitReasonOf(state, waiting, nowMs()),
-      not_repeated: listed && unrepeatedJson(services, listed),
+      not_repeated: listed && unrepeatedJson(services, caller, listed),
+      actions: offered(caller, job.name, {
+        retry: phase === 'retrying',
+        rerun: listed !== undefined && !repeating && isRepeatable(job, listed),
+        dismiss: listed !== undefined && !repeating,
+        cancel: phase === 'planned' || waits,
+        stop: stored !== undefined && waits,
+      }),
     };
   },
 });

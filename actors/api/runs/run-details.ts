@@ -14,7 +14,6 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
-import { actionsOfRun, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { reasonOfAbsence } from '../../../src/state/runs/reasons/reasons.ts';
@@ -22,6 +21,7 @@ import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { actionsOfRun, runActions } from '../access/actions.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
@@ -69,7 +69,7 @@ const runProperties = {
     ...listOf(either(recentExecutionSchema, waitingExecutionSchema)),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
-  actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
+  actions: { ...listOf(oneOf(runActions)), description: 'What the caller can do with the run.' },
   repeated_by: optional(repeatedBy),
   exit_code: optional({ ...count, description: 'Exit code of the last attempt, if its program has exited by itself.' }),
   values: optional({ ...stringMap, description: 'The values that the last attempt has returned.' }),
@@ -120,7 +120,7 @@ export const respondAfterWait =
   ({ reply, refuse }: Responder<ValueOf<typeof runWithOutput>>): void =>
     call.onAborted(
       services.writes.awaitRun(job, runStamp, waitMs, (outcome) => {
-        if (outcome.ok) reply(() => runWithOutputJson(services, job, runStamp));
+        if (outcome.ok) reply(() => runWithOutputJson(services, call.caller, job, runStamp));
         else refuse(outcome.failure);
       }),
     );
@@ -137,7 +137,7 @@ const getRun = route('GET /v1/runs/:run', {
     const { job, runStamp } = findRun(services, path.run, caller);
     const waitMs = readWaitMs(call.query);
     if (waitMs !== null) return respondAfterWait(call, services, job, runStamp, waitMs);
-    return runJson(services, job, situationOf(services, job, runStamp) ?? refuse(runNotFound));
+    return runJson(services, caller, job, situationOf(services, job, runStamp) ?? refuse(runNotFound));
   },
 });
 
@@ -159,6 +159,7 @@ const situationOf = (services: RunReads, job: JobName, runStamp: Stamp) =>
 /** `formerName`: the name of the job at the start of the request. It may have been renamed during the run. */
 export function runWithOutputJson(
   services: RunReads,
+  caller: Caller | null,
   formerName: JobName,
   runStamp: Stamp,
 ): ValueOf<typeof runWithOutput> {
@@ -166,7 +167,7 @@ export function runWithOutputJson(
   const situation =
     situationOf(services, job, runStamp) ?? refuse(runNotFound, 'The run has ended, but is no longer stored.');
   const outputs = lastAttempts(situation.runs).map((run) => Buffer.from(services.state.output(run)).toString());
-  return { ...runJson(services, job, situation), output: outputs.join('') };
+  return { ...runJson(services, caller, job, situation), output: outputs.join('') };
 }
 
 function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | undefined {
@@ -181,7 +182,12 @@ function describeAbsence({ absentNodes, reason }: RunSituation['record']): strin
   return reason?.code === 'nodes_long_away' ? reasonText(reason) : undefined;
 }
 
-function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {
+function runJson(
+  services: RunReads,
+  caller: Caller | null,
+  job: JobName,
+  situation: RunSituation,
+): ValueOf<typeof runSchema> {
   const { record, runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
   const stored = services.state.job(job);
@@ -208,7 +214,7 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     absence: describeAbsence(record),
     waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
-    actions: stored === undefined ? [] : actionsOfRun(stored, record, listed),
+    actions: stored === undefined ? [] : actionsOfRun(caller, stored, { record, listed, repetition }),
     exit_code: last && exitCodeOf(services, last),
     values: last?.values,
     repeated_by: shownRepetition(services, repetition),

@@ -303,7 +303,7 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
     const waitMs = readWaitMs(call.query);
     return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
       waitMs === null
-        ? runWithOutputJson(services, job.name, runStamp)
+        ? runWithOutputJson(services, caller, job.name, runStamp)
         : respondAfterWait(call, services, job.name, runStamp, waitMs),
     );
   },

@@ -168,11 +168,23 @@ interface Upcoming {
 function itemJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   job: JobRecord,
-  { job: name, atMs, run, repetition = null, planKey, isAfterPause, ignoresPauses }: AgendaEntry['items'][number],
+  {
+    job: name,
+    atMs,
+    run: read,
+    runStamp,
+    request,
+    repetition = null,
+    planKey,
+    isAfterPause,
+    ignoresPauses,
+  }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
 ): ShownJob {
   const { rules } = services;
   const { schedule, timezone, parentJob, after, tags } = job;
+  const run =
+    read ?? (runStamp === undefined ? null : (services.state.run({ job: name, runStamp })?.executions.at(-1) ?? null));
   const isPlanned = planKey !== undefined;
   const past = run && {
     execution: executionId(run.stamp, run.node),
@@ -196,6 +208,8 @@ function itemJson(
     after: after === null ? undefined : { jobs: after.jobs, when: after.when, on: after.on },
     tags: tags ?? {},
     key: planKey,
+    started_by: request?.starter,
+    scheduled_at: request && timeOf(request.dueMs),
     ...past,
     usual_ms: upcoming?.usualMs(name) ?? undefined,
     planned: isPlanned || undefined,

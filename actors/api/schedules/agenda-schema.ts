@@ -36,6 +36,7 @@ const job = objectOf({
   run: optional({ ...text, description: 'Id of a past run, if its attempts are stored.' }),
   trigger: optional(trigger),
   started_by: startedBy,
+  scheduled_at: optional({ ...time, description: 'For a run that waits for its hours: the time whose work it does.' }),
   key: plannedKey,
   duration_ms: optional(count),
   next_attempt: optional(nextAttempt),
@@ -70,7 +71,7 @@ export const agendaSchema = objectOf({
     objectOf({
       at: { ...time, description: 'The minute.' },
       state: oneOf(agendaStates),
-      count: { ...count, description: 'Number of jobs.' },
+      count: { ...count, description: 'Number of runs. A frequent job counts once in a minute.' },
       reason: optional({ ...text, description: 'Why the runs were skipped or missed.' }),
       ...perhapsExplained,
       pause: optional({

@@ -1,11 +1,15 @@
+import type { Starter } from '../../../src/common/starters.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import type { Stamp } from '../../../src/common/units.ts';
 import { type JobName, startOfMinute, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
+import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
+import type { DueRange } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { hasJob } from '../../../src/state/runs/planned/find-plan.ts';
@@ -13,8 +17,10 @@ import { countUpcoming, type UpcomingRef, upcomingRefs } from '../../../src/stat
 import { readPlannedMinutes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
+import { isRepetition, starterOf } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { isWorkSettled } from '../../../src/state/runs/waiting/check-waiting.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';
@@ -48,6 +54,10 @@ interface AgendaItem {
    * execution, or if its executions are no longer stored.
    */
   readonly run: ExecutionRecord | null;
+  /** The run, if its attempts have not been read. */
+  readonly runStamp?: Stamp | undefined;
+  /** What has requested a run that waits, and the time whose work it does. */
+  readonly request?: { readonly starter: Starter | undefined; readonly dueMs: WallMs };
   /** The latest run that has repeated this one. */
   readonly repetition?: StoredRun | null;
   /** The key of an upcoming run that a user has planned, in addition to the schedule. */
@@ -101,9 +111,9 @@ class Entries {
     }
   }
 
-  /** Counts upcoming runs that the entry has no room to list. */
-  countUpcoming(atMs: WallMs, runs: number): void {
-    this.#entryOf('upcoming', undefined, atMs).count += runs;
+  /** Counts runs without listing them. */
+  count(state: AgendaState, reason: Reason | undefined, atMs: WallMs, runs: number): void {
+    this.#entryOf(state, reason, atMs).count += runs;
   }
 
   #entryOf(state: AgendaState, reason: Reason | undefined, dueMs: WallMs) {
@@ -240,9 +250,27 @@ function* addHeld({ state }: Sources, query: AgendaQuery, { entries, active, now
     const held = state.openWork(name).filter((work) => awaitsItsTime(work, nowMs) && !isWorkSettled(state, work));
     const job = held.length === 0 ? undefined : state.listedJob(name);
     if (job === undefined || !isSelected(job, query) || !query.hasNode(job)) continue;
-    for (const atMs of new Map(held.map(({ runStamp, dueAtMs }) => [runStamp, dueAtMs])).values())
-      if (atMs >= query.fromMs && atMs < query.toMs) entries.add('upcoming', undefined, [name], { atMs, run: null });
+    for (const item of heldItems(state, name, held))
+      if (item.atMs >= query.fromMs && item.atMs < query.toMs) entries.add('upcoming', undefined, [name], item);
   }
+}
+
+function heldItems(
+  state: Sources['state'],
+  job: JobName,
+  held: readonly UnplacedWork[],
+): readonly Omit<AgendaItem, 'job'>[] {
+  const items = [...new Map(held.map((work) => [work.runStamp, work])).values()].map(
+    ({ runStamp, dueAtMs, scheduledAtMs }) => {
+      const run = state.get('runs', keyOfRun(job, runStamp));
+      return { atMs: dueAtMs, run: null, request: { starter: run && starterOf(run), dueMs: scheduledAtMs } };
+    },
+  );
+  const step = items.find(({ request }) => request.starter?.how === 'backfill');
+  if (step === undefined) return items;
+  // The further steps of a backfill have no runs yet, and follow the one that waits.
+  const further = readBackfill(state, job)?.left ?? [];
+  return [...items, ...further.map((dueMs) => ({ ...step, request: { ...step.request, dueMs } }))];
 }
 
 /** Adds the runs that users have planned for a certain time. */
@@ -280,7 +308,7 @@ function* addPlansOf(
     const plans = firstOf(upcomingRefs(state, job, minute.fromMs), minute.toMs, limit);
     for (const { atMs, id } of plans)
       entries.add('upcoming', undefined, [job], { atMs: startOf(atMs), run: null, planKey: id });
-    entries.countUpcoming(startMs, minute.runs - plans.length);
+    entries.count('upcoming', undefined, startMs, minute.runs - plans.length);
     listed += plans.length;
   }
 }
@@ -335,62 +363,94 @@ function* addPast(sources: Sources, query: AgendaQuery, names: ReadonlySet<JobNa
     const job = sources.state.listedJob(name);
     if (job === undefined || !isSelected(job, query)) continue;
     if (!query.hasFrequent && isFrequent(job)) found.hidden.add(name);
-    else addRunsOf(sources, query, job, found);
+    else addRunsOf(sources, query, { ...job, isFrequent: isFrequent(job) }, found);
   }
 }
 
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-function addRunsOf(
-  { state, rules }: Sources,
-  { fromMs, toMs, nodes, hasNode }: AgendaQuery,
-  { name, tagPairs, placedBy }: ListedJob,
-  { entries, active, nowMs }: Found,
-): void {
-  /** The entries in which this job was already counted. */
+type PastJob = ListedJob & { readonly isFrequent: boolean };
+type PastItem = Pick<AgendaItem, 'atMs' | 'run' | 'runStamp'> & { readonly runs?: number };
+type AddPast = (state: AgendaState, reason: Reason | undefined, item: PastItem) => void;
+
+function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Found): void {
+  const { state, rules } = sources;
+  const { fromMs, toMs } = query;
+  const stored = state.runs(job.name, runLimits.executionsPerJob).filter(({ executions }) => executions.length > 0);
+  /** The entries in which a due time of a frequent job was already counted. */
   const added = new Set<string>();
-  const add = (kind: AgendaState, reason: Reason | undefined, atMs: WallMs, run: ExecutionRecord | null): void => {
-    const key = `${startOfMinute(atMs)} ${kind} ${keyOf(reason)}`;
-    const repetition = findRepetition(stored, atMs, run?.runStamp ?? null);
-    if (!added.has(key)) entries.add(kind, reason, [name], { atMs, run, repetition });
-    added.add(key);
+  const add: AddPast = (kind, reason, { runs = 1, ...item }) => {
+    const key = `${startOfMinute(item.atMs)} ${kind} ${keyOf(reason)}`;
+    const countsOnce = job.isFrequent && item.runStamp === undefined;
+    if (countsOnce && added.has(key)) return;
+    if (countsOnce) added.add(key);
+    const repetition = findRepetition(stored, item.atMs, item.run?.runStamp ?? item.runStamp ?? null);
+    found.entries.add(kind, reason, [job.name], { ...item, repetition });
+    if (!countsOnce) found.entries.count(kind, reason, item.atMs, runs - 1);
   };
-  const outcomes = new StoredOutcomes(state, name, rules, fromMs);
-  const isInPeriod = (atMs: WallMs): boolean => atMs >= fromMs && atMs < toMs;
-  const waiting = state.waitingWork(name).filter(({ scheduledAtMs }) => isInPeriod(scheduledAtMs));
-  const stored = state.runs(name, runLimits.executionsPerJob).filter(({ executions }) => executions.length > 0);
-  const runs = new Map<WallMs, StoredRun>();
-  // If a run was repeated, the agenda shows the first result.
-  for (const run of stored) if (!runs.has(run.scheduledAtMs)) runs.set(run.scheduledAtMs, run);
-  const isSelectedRun = (run: StoredRun | undefined): boolean =>
-    nodes === null || run === undefined
-      ? hasNode({ tagPairs, placedBy })
-      : run.executions.some(({ node }) => nodes.has(node));
-  const open = new Set<WallMs>();
-  for (const [dueMs, run] of runs) {
-    const running = runningOf(run.executions);
-    // A run on several nodes may be running on some of them while it waits on the others.
-    const isWaiting = waiting.some(({ runStamp }) => runStamp === run.runStamp);
-    if (!isInPeriod(dueMs) || (running === undefined && !isWaiting)) continue;
-    open.add(dueMs);
-    if (isSelectedRun(run))
-      add(running === undefined ? 'waiting' : 'running', undefined, dueMs, running ?? run.executions.at(-1) ?? null);
-  }
-  const heldMs = active.get(name) ?? null;
-  if (hasNode({ tagPairs, placedBy })) {
-    if (heldMs !== null && isInPeriod(heldMs)) add('waiting', undefined, heldMs, null);
-    // A run that waits for its hours is shown at the time of its start.
-    for (const work of waiting)
-      if (!open.has(work.scheduledAtMs) && !awaitsItsTime(work, nowMs))
-        add('waiting', undefined, work.scheduledAtMs, null);
-  }
-  for (const range of outcomes.between(fromMs, toMs)) {
-    const { kind, reason } = range;
+  const open = addOpenRuns(sources, query, { job, stored }, found, add);
+  const byStamp = new Map(stored.map((run) => [run.runStamp, run]));
+  const scheduled = new Map(stored.filter(({ cause }) => cause === 'schedule').map((run) => [run.scheduledAtMs, run]));
+  for (const range of new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs)) {
+    const { kind, reason, runStamp } = range;
+    // If the job didn't run when it was due, all runs for this due time have repeated it.
+    const isUnrun = kind === 'skipped' || kind === 'missed';
     for (const atMs of minutesOfRange(range, fromMs, toMs)) {
-      const run = stored.find(({ runStamp }) => runStamp === range.runStamp) ?? runs.get(atMs);
-      if (open.has(atMs) || !isSelectedRun(run)) continue;
-      // If the job didn't run when it was due, all runs for this due time have repeated it.
-      const isUnrun = kind === 'skipped' || kind === 'missed';
-      add(kind, reason, atMs, isUnrun ? null : (run?.executions.at(-1) ?? null));
+      const run = runStamp === undefined ? scheduled.get(atMs) : byStamp.get(runStamp);
+      if ((run?.cause === 'schedule' && open.has(atMs)) || !isSelectedRun(query, job, run)) continue;
+      add(kind, reason, {
+        atMs,
+        run: isUnrun ? null : (run?.executions.at(-1) ?? null),
+        runStamp,
+        runs: runsInMinute(range, atMs),
+      });
     }
   }
+}
+
+/** Counts the times of a range from `atMs` until the end of that minute. */
+function runsInMinute({ firstMs, lastMs, count, isEven }: DueRange, atMs: WallMs): number {
+  if (!isEven || count === 1) return 1;
+  const untilMs = Math.min(lastMs, startOfMinute(atMs) + 59_999);
+  return 1 + Math.floor(((untilMs - atMs) * (count - 1)) / (lastMs - firstMs));
+}
+
+const isSelectedRun = ({ nodes, hasNode }: AgendaQuery, job: ListedJob, run: StoredRun | undefined): boolean =>
+  nodes === null || run === undefined ? hasNode(job) : run.executions.some(({ node }) => nodes.has(node));
+
+/** Adds the runs that are running or waiting, and returns the due times of those that have begun. */
+function addOpenRuns(
+  { state }: Sources,
+  query: AgendaQuery,
+  { job, stored }: { readonly job: ListedJob; readonly stored: readonly StoredRun[] },
+  { active, nowMs }: Found,
+  add: AddPast,
+): ReadonlySet<WallMs> {
+  const isInPeriod = (atMs: WallMs): boolean => atMs >= query.fromMs && atMs < query.toMs;
+  const waiting = new Map(
+    state
+      .waitingWork(job.name)
+      .filter(({ scheduledAtMs }) => isInPeriod(scheduledAtMs))
+      .map((work) => [work.runStamp, work]),
+  );
+  const open = new Set<WallMs>();
+  for (const run of stored) {
+    const { runStamp, scheduledAtMs: atMs, executions } = run;
+    const running = runningOf(executions);
+    // A run on several nodes may be running on some of them while it waits on the others.
+    const isWaiting = waiting.delete(runStamp);
+    // If a run is repeated, the agenda shows the first result.
+    if (!isInPeriod(atMs) || (running === undefined && !isWaiting) || isRepetition(run)) continue;
+    open.add(atMs);
+    if (isSelectedRun(query, job, run))
+      add(running === undefined ? 'waiting' : 'running', undefined, {
+        atMs,
+        run: running ?? executions.at(-1) ?? null,
+      });
+  }
+  if (!query.hasNode(job)) return open;
+  const heldMs = active.get(job.name) ?? null;
+  if (heldMs !== null && isInPeriod(heldMs)) add('waiting', undefined, { atMs: heldMs, run: null });
+  // A run that waits for its hours is shown at the time of its start.
+  for (const work of waiting.values())
+    if (!awaitsItsTime(work, nowMs)) add('waiting', undefined, { atMs: work.scheduledAtMs, run: null });
+  return open;
 }

@@ -27,6 +27,14 @@ import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 import { isSigningKey } from './signing-keys.ts';
 
 const limits = {
@@ -45,6 +53,7 @@ const secretSchema = named(
     key: { ...text, description: 'Id of the key that encrypts the secret.' },
     webhooks: { ...listOf(text), description: 'Names of the webhooks that use the secret.' },
     servers_without_key: { ...listOf(text), description: "Running servers that can't decrypt the secret." },
+    version: entryVersion,
     is_signing_key: optional({ ...flag, description: 'Whether it is a key of Standard Webhooks. Only with `check`.' }),
   }),
 );
@@ -103,7 +112,7 @@ const listSecrets = route('GET /v1/secrets', {
   tag: 'settings',
   summary: 'List secrets for jobs, without their values.',
   access: 'viewer of their jobs',
-  query: { check: { ...flag, description: 'Add `is_signing_key`.' } },
+  query: { ...versionsQuery, check: { ...flag, description: 'Add `is_signing_key`.' } },
   answers: { 200: ['The secrets, by name.', listOf(secretSchema)] },
   handle: ({ caller, query }, services: Reads & Pick<Services, 'secretKeys'>) =>
     services.state
@@ -111,6 +120,7 @@ const listSecrets = route('GET /v1/secrets', {
       .filter(({ name }) => mayAccessJob(caller, name))
       .map((secret) => ({
         ...secretJson(services, caller, secret),
+        ...versionJson(query, secret.changedAtMs),
         is_signing_key: query.check ? isSigningKey(services, secret) : undefined,
       })),
 });
@@ -122,18 +132,20 @@ const setSecret = route('PUT /v1/secrets/:secret', {
   access: 'operator of their jobs',
   // In JSON, a single character of the secret can take up to six bytes, because it may be escaped.
   bodyBytes: 6 * secretLimits.secretBytes + 100,
+  query: versionQuery,
   body: { ...objectOf({ value: text }), example: '{"value":"…"}' },
   invalid: 'secret_invalid',
   answers: { 200: ['The secret.', secretSchema] },
-  errors: ['secrets_key_missing', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: [entryChanged, 'secrets_key_missing', 'limit_reached', 'servers_too_old', ...writeCodes],
   handle(
-    { path: { secret: name }, body: { value }, caller },
+    { path: { secret: name }, query, body: { value }, caller },
     services: Changing & Pick<Services, 'secretKeys' | 'provideSecretsKey' | 'nowMs'>,
   ) {
     if (!isJobName(name)) reject('name', 'the name of a secret must consist of lower-case letters, digits, - and _');
     checkValue(value);
     checkAccess(caller, name);
     if (forbiddenChannelSecrets(services.state, caller).includes(name)) refuse('not_allowed', belongsToChannel(name));
+    checkVersion(query, 'secret', services.state.get('secrets', name)?.changedAtMs);
     checkCapacity(services, 'secrets', name);
     const { state, secretKeys, nowMs, writes } = services;
     return ({ reply }) =>

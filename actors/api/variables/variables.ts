@@ -10,6 +10,14 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+import {
+  checkVersion,
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 
 export const limits = {
   /** Maximum size of a variable. Each run of a job that uses it stores its value. */
@@ -28,6 +36,7 @@ const variableSchema = named(
   objectOf({
     name: text,
     value: text,
+    version: entryVersion,
     changed_at: { ...time, description: 'Time at which the value was set.' },
     jobs: { ...count, description: 'Number of jobs that use the variable.' },
     used_by: { ...listOf(text), description: 'Names of some of these jobs.' },
@@ -58,12 +67,13 @@ const listVariables = route('GET /v1/vars', {
   tag: 'settings',
   summary: 'List the values that jobs share.',
   access: 'viewer of their jobs',
+  query: versionsQuery,
   answers: { 200: ['The variables, by name.', listOf(variableSchema)] },
-  handle: ({ caller }, services: Reads) =>
+  handle: ({ query, caller }, services: Reads) =>
     services.state
       .list('variables')
       .filter(({ name }) => mayAccessJob(caller, name))
-      .map((variable) => variableJson(services, caller, variable)),
+      .map((variable) => ({ ...variableJson(services, caller, variable), ...versionJson(query, variable.value) })),
 });
 
 const setVariable = route('PUT /v1/vars/:variable', {
@@ -71,16 +81,21 @@ const setVariable = route('PUT /v1/vars/:variable', {
   tag: 'settings',
   summary: 'Set a value that jobs share. They use it from their next run.',
   access: 'operator of their jobs',
+  query: versionQuery,
   body: { ...objectOf({ value: text }), example: '{"value":"eu-west"}' },
   invalid: variableInvalid,
   answers: { 200: ['The variable.', variableSchema] },
-  errors: ['limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ path: { variable: name }, body: { value }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
+  errors: [entryChanged, 'limit_reached', 'servers_too_old', ...writeCodes],
+  handle(
+    { path: { variable: name }, query, body: { value }, caller },
+    services: Reads & Pick<Services, 'nowMs' | 'writes'>,
+  ) {
     if (!isJobName(name)) reject('name', 'the name of a variable must consist of lower-case letters, digits, - and _');
     if (Buffer.byteLength(value) > limits.variableBytes)
       reject('value', `the value can have at most ${limits.variableBytes} bytes`);
     if (value.includes('\0')) reject('value', 'the value must not contain NUL characters');
     checkAccess(caller, name);
+    checkVersion(query, 'variable', services.state.get('variables', name)?.value);
     checkCapacity(services, 'variables', name);
     const variable: Variable = { name, value, changedAtMs: services.nowMs() };
     return propose(services.writes, { type: 'setVariable', variable }, () => variableJson(services, caller, variable));

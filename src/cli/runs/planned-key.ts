@@ -97,7 +97,7 @@ export async function explainKey(client: ApiClient, run: PlannedRun, host: CliHo
   const answer = await client.send(request);
   const isDeleted = codeOf(answer) === 'job_not_found';
   if (answer.status !== 200 && !isDeleted) throw refusalOf(answer, request.about);
-  const work: PlannedWork = isDeleted ? { repeating: false } : objectIn(answer);
+  const work: PlannedWork = isDeleted ? { repeating: false, actions: [] } : objectIn(answer);
   const time = await timeFormatFor(client, isDeleted ? undefined : job);
   const facts = [
     ['Planned for', time(run.at)],
@@ -119,7 +119,7 @@ export async function explainKey(client: ApiClient, run: PlannedRun, host: CliHo
 }
 
 function commandsFor({ job, id, phase }: PlannedRun, work: PlannedWork): readonly string[] {
-  const actions = work.repeating ? [] : (work.not_repeated?.actions ?? []);
+  const { actions } = work;
   return [
     work.execution !== undefined && `To see its output: ${commandForKey('logs', job, id)}`,
     phase === 'retrying' && `To retry it now: ${retryCommand(job, id)}`,

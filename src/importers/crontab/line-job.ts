@@ -9,7 +9,9 @@ import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
 import { withNeededPipefail } from '../../state/jobs/definition/script-failures.ts';
+import { placeholderModeKey } from '../../state/jobs/executor-keys.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
+import { findPlaceholders } from '../../state/jobs/params.ts';
 import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
 import { hiddenFailureNotes } from '../../state/jobs/spelling/script-notes.ts';
@@ -359,7 +361,7 @@ function configOf(
   // BusyBox doesn't start a line again while it is still running on this machine. `concurrency: forbid` would apply to
   // the whole cluster. So if the node lost its connection to the leader, it would stop the job.
   const ofCron = cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared;
-  return {
+  return withoutPlaceholders({
     command: isAnacron(line) ? withAnacronLock(prepared) : ofCron,
     // Unlike in cron, a failed dump in a pipe lets the job fail.
     shell: withNeededPipefail({ command: written, shell: shell === '/bin/sh' ? 'true' : shell }).shell,
@@ -368,7 +370,15 @@ function configOf(
     env: env.join(','),
     ...(text === written ? {} : { nothing_to_do_codes: String(falseConditionCode) }),
     ...(input === null ? {} : { payload: bytesOf(input).toString('base64') }),
-  };
+  });
+}
+
+/** Cron leaves a text such as `${run.date}` to the shell. */
+function withoutPlaceholders(
+  config: Readonly<Record<'command' | 'env' | 'cwd', string>> & { readonly shell: unknown; readonly su: string },
+): object {
+  const { command, env, cwd } = config;
+  return findPlaceholders({ command, env, cwd }).length === 0 ? config : { ...config, [placeholderModeKey]: 'off' };
 }
 
 /**

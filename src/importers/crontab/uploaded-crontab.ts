@@ -24,7 +24,8 @@ interface Upload {
  */
 export function sourceOfUpload(upload: Upload): CrontabSource & { readonly hasUsers: boolean } {
   const { text, name, node, user, kind, timezone } = upload;
-  const hasUsers = upload.hasUsers ?? isSystemCrontab(text, { users: new Set(), isProgram: () => false });
+  // If somebody has said whose crontab it is, `backup /srv` is a command.
+  const hasUsers = upload.hasUsers ?? isSystemCrontab(text, { users: new Set(), isProgram: () => user !== '' });
   const environment = new Map<string, string>();
   const cron: CronSettings = {
     kind,

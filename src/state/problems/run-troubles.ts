@@ -63,19 +63,21 @@ const noEnding = plainEnding({ code: 'error', value: '' });
 /** Number of further nodes whose errors are stored with a failed run. */
 export const NAMED_NODES = 10;
 
-function endingOf(runs: RunLedger, attempt: ExecutionRecord): Ending | null {
+type RunReads = Pick<RunLedger, 'output' | 'executionsOf'>;
+
+function endingOf(runs: RunReads, attempt: ExecutionRecord): Ending | null {
   const outputPart = (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
   return readFailure({ outputPart }, attempt);
 }
 
 /** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
-export function failureOfAttempt(runs: RunLedger, job: JobName, attempt: ExecutionRecord) {
+export function failureOfAttempt(runs: RunReads, job: JobName, attempt: ExecutionRecord) {
   const ending = endingOf(runs, attempt) ?? noEnding;
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
 
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
-export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause, job = run.job): Trouble {
+export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);

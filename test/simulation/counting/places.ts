@@ -19,6 +19,7 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
     'POST /v1/tokens',
     'DELETE /v1/tokens/:token',
     'GET /v1/whoami',
+    'GET /v1/allowed-routes',
     'PUT /v1/whoami',
     'POST /v1/login',
     'POST /v1/logout',
@@ -50,6 +51,7 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
     'POST /v1/secrets-key',
     'PUT /v1/webhooks/:webhook',
     'DELETE /v1/webhooks/:webhook',
+    'GET /v1/webhooks/:webhook/users',
   ],
   'they need a WebSocket, crontabs or S3': [
     'GET /connect',

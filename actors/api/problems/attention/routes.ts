@@ -11,7 +11,13 @@ import {
   text,
   type ValueOf,
 } from '../../../../src/encoding/json-schema.ts';
+import { describeFailure } from '../../../../src/notifications/ending-texts.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
+import { readFailure } from '../../../../src/state/problems/stored-failure.ts';
+import { hasSucceeded } from '../../../../src/state/runs/results/run-results.ts';
+import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../../access/authentication.ts';
 import { isListed } from '../../access/authentication.ts';
 import { foldedRowJson, unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import type { DateSources } from '../../reruns/repeated-params.ts';
@@ -52,6 +58,7 @@ const rowSchema = named(
       ...listOf(text),
       description: `The jobs of \`runs\`. Omitted if there are more than ${limits.namedJobsOfRow}.`,
     }),
+    error: optional({ ...text, description: 'Without `cause`: why `oldest` has failed, if that is stored.' }),
     oldest: optional({ ...unrepeatedSchema, description: 'If the row has one job: its oldest run that is not done.' }),
   }),
 );
@@ -91,8 +98,8 @@ const listAttention = route('GET /v1/attention', {
         if (limit === 0) return answer({ ...totals, rows: [] });
         const listed = attentionGroups.flatMap((group) => rowsIn(attention, group).sort(newestFirst).slice(0, limit));
         readActivity(services, isCounted, (activity) => {
-          const situation = { state, prefix, times, activity, nowMs: nowMs() };
-          const shown = mapInSlices(listed, ROWS_PER_SLICE, (row) => rowJson(services, row, situation));
+          const situation = { state, prefix, times, activity, nowMs: nowMs(), cluster: services.cluster };
+          const shown = mapInSlices(listed, ROWS_PER_SLICE, (row) => rowJson(services, caller, row, situation));
           runInSlices(shown, after, (rows) => answer({ ...totals, rows }));
         });
       });
@@ -130,7 +137,21 @@ function problemJson({ problem, affected }: AttentionRow, situation: Situation) 
   return cause === null ? undefined : { ...cause, ...downTogetherJson(problem) };
 }
 
-function rowJson(sources: DateSources, row: AttentionRow, situation: Situation): ValueOf<typeof rowSchema> {
+function errorOf(state: StateReads, { job, runStamp }: UnrepeatedRun): string | undefined {
+  const attempt =
+    runStamp === undefined
+      ? undefined
+      : state.run({ job, runStamp })?.executions.findLast((one) => !hasSucceeded(one) && one.stop === null);
+  const failure = attempt && readFailure(state, attempt);
+  return failure ? describeFailure(failure) : undefined;
+}
+
+function rowJson(
+  sources: DateSources,
+  caller: Caller | null,
+  row: AttentionRow,
+  situation: Situation,
+): ValueOf<typeof rowSchema> {
   const { group, problem, affected, own, blocked } = row;
   const all = [...own, ...blocked];
   const oldest = affected.length > 1 ? undefined : own[0]?.oldest;
@@ -144,6 +165,7 @@ function rowJson(sources: DateSources, row: AttentionRow, situation: Situation):
     blocked_runs: countRuns(blocked),
     repeatable: own.reduce((sum, { repeatable }) => sum + repeatable, 0),
     jobs: all.length > limits.namedJobsOfRow ? undefined : all.map(({ job }) => job),
-    oldest: oldest && { ...unrepeatedJson(sources, oldest), ...foldedRowJson(sources, oldest, blocks) },
+    error: problem === undefined && oldest !== undefined ? errorOf(sources.state, oldest) : undefined,
+    oldest: oldest && { ...unrepeatedJson(sources, caller, oldest), ...foldedRowJson(sources, oldest, blocks) },
   };
 }

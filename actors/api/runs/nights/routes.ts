@@ -23,6 +23,8 @@ import { dateOfWork, localTimeOfRun, zoneOfDates } from '../../../../src/state/r
 import { dueOutcomes, type Run } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../../src/state/runs/runs.ts';
+import { isRepeatable, offered } from '../../access/actions.ts';
+import type { Caller } from '../../access/authentication.ts';
 import { mayAccessJob } from '../../access/authentication.ts';
 import { timeOf } from '../../server/answers.ts';
 import { route } from '../../server/route.ts';
@@ -51,10 +53,8 @@ const stepSchema = named(
     ended_at: optional(time),
     note: optional({ ...text, description: 'The error of the step, or why it did not start.' }),
     values: optional({ ...stringMap, description: 'What the step has passed on.' }),
-    actions: {
-      ...listOf(oneOf(['rerun', 'done'])),
-      description: 'Empty while the step runs or is blocked, and when its inputs are no longer stored.',
-    },
+    actions: { ...listOf(oneOf(['rerun', 'done'])), description: 'What the caller can do with the step.' },
+    inputs_lost: optional({ ...flag, description: 'Set if its inputs are no longer stored.' }),
   }),
 );
 type ShownStep = ValueOf<typeof stepSchema>;
@@ -98,7 +98,8 @@ const listNights = route('GET /v1/jobs/:job/nights', {
   handle({ path, query: { skip = 0, limit = defaultNights }, caller }, services: Reads) {
     const job = findJobOrInstance(services, path.job);
     const jobs = linkedJobs(services.state, job, (name) => mayAccessJob(caller, name));
-    return ({ answer }) => runInSlices(readNights(services, job.name, jobs, { skip, limit }), services.after, answer);
+    return ({ answer }) =>
+      runInSlices(readNights(services, caller, job.name, jobs, { skip, limit }), services.after, answer);
   },
 });
 
@@ -106,6 +107,7 @@ export const nightRoutes = [listNights];
 
 function* readNights(
   services: Reads,
+  caller: Caller | null,
   chosen: JobName,
   jobs: readonly JobRecord[],
   { skip, limit }: { readonly skip: number; readonly limit: number },
@@ -126,7 +128,7 @@ function* readNights(
     for (const job of jobs) {
       const step = steps.get(job.name);
       if (step === undefined) continue;
-      const json = stepJson(services, job, step);
+      const json = stepJson(services, caller, job, step);
       if (step.work.forMs === work.forMs) localTime ??= json.for;
       if (shown.push(json) % STEPS_PER_SLICE === 0) yield;
     }
@@ -150,7 +152,7 @@ function stateOf({ runs, owed }: StoredStep): ShownStep['state'] {
   return runs.length > 1 || last.startedBy?.how === 'rerun' ? 'repaired' : 'succeeded';
 }
 
-function stepJson(services: Reads, job: JobRecord, step: StoredStep): ShownStep {
+function stepJson(services: Reads, caller: Caller | null, job: JobRecord, step: StoredStep): ShownStep {
   const { state, rules } = services;
   const { work, runs, owed } = step;
   const shownState = stateOf(step);
@@ -167,7 +169,8 @@ function stepJson(services: Reads, job: JobRecord, step: StoredStep): ShownStep 
     marked_by: (shownState === 'marked' && last?.startedBy?.who) || undefined,
     note: reason && explainSkip(reason).text,
     ...(hasStarted && runJson(services, last)),
-    actions: isOpen ? (step.isDone ? ['rerun'] : ['rerun', 'done']) : [],
+    actions: offered(caller, job.name, { rerun: isOpen && isRepeatable(job, null), done: isOpen && !step.isDone }),
+    inputs_lost: !hasInputs || undefined,
   };
 }
 

@@ -34,17 +34,20 @@ import {
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { firstTimeSince, replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
 import { waitingAttemptsOfRun } from '../../../../src/state/runs/planned/find-plan.ts';
 import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import {
   absentRuns,
   type ExecutionRecord,
+  keyOfRun,
   noteOf,
   type RunNote,
   type UnplacedWork,
 } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
+import { awaitsItsTime } from '../../../../src/state/runs/timing/held-work.ts';
 import { firstAllowedMs, openingsOf } from '../../../../src/state/runs/timing/may-start.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
@@ -53,7 +56,7 @@ import { findUnrepeated } from '../../../../src/state/runs/unrepeated/unrepeated
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
-import { liveTagsOf, offlineNodesOf } from '../../nodes/member-views.ts';
+import { isRemovedNode, liveTagsOf, offlineNodesOf } from '../../nodes/member-views.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
@@ -246,7 +249,8 @@ export class JobTimes {
     const due = this.#dueInfo(askedMs);
     const isExact = due.isDue || this.#outcomes.of(askedMs) !== null || this.#isOnSchedule(job, askedMs);
     const atMs = isExact ? askedMs : this.#nearbyRun(askedMs);
-    const stored = this.#runAt(atMs);
+    const listed = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
+    const stored = this.#runAt(atMs, planKeyOf(listed ?? {}));
     // Of the planned runs that share a time, one that still waits is of more interest than one that has ended.
     const isOtherWaiting =
       stored?.plan !== undefined &&
@@ -258,10 +262,12 @@ export class JobTimes {
       record !== null && runs.length > 0
         ? waitingAttemptsOfRun(state, record)
         : state.waitingWork(this.#name).filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
+    const waitingRun = waiting[0] && state.get('runs', keyOfRun(this.#name, waiting[0].runStamp));
     // A run can be planned for a time before its job was created, or before its deletion was undone.
     const first = record !== null || waiting.length > 0 ? this.#versions.at(-1) : undefined;
     const definition = this.#versions.find(({ fromMs }) => fromMs <= askedMs) ?? first ?? null;
-    const unrepeated = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
+    const key = planKeyOf(record ?? waitingRun ?? listed ?? {});
+    const unrepeated = planKeyOf(listed ?? {}) === key ? listed : null;
     // Planned runs can share a time, and then only some of them may have been dismissed.
     const isSettled = unrepeated === null && waiting.length === 0 && record?.result !== null;
     // The versions of an instance are those of its job, whose tags don't name the node.
@@ -297,7 +303,7 @@ export class JobTimes {
       record,
       runs,
       lateResult: describeLateResult(state, runs),
-      repetition: findRepetition(this.#runs, atMs, null),
+      repetition: findRepetition(this.#runs, atMs, null, key),
       unrepeated,
       blockage: unrepeated?.state === 'blocked' ? describeBlockage(state, unrepeated, times, this.#nowMs) : '',
       waiting,
@@ -318,6 +324,7 @@ export class JobTimes {
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: offlineNodesOf(cluster.regionMembers()),
+      isRemoved: (node) => isRemovedNode(cluster, node),
       matchNodes: () => ({
         caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
         exclusions: placed?.placement === 'parent' ? [] : this.#exclusions(tags),
@@ -370,7 +377,7 @@ export class JobTimes {
     const runStamp = unrepeated?.runStamp ?? stored?.runStamp;
     const ofRun = runStamp === undefined ? null : this.ofRun(runStamp);
     // If this work has no stored run, a run at the same time belongs to other work.
-    const situation = ofRun ?? { ...this.at(atMs), record: null, runs: [] };
+    const situation = ofRun ?? { ...this.at(atMs), record: null, runs: [], repetition: null };
     return { ...situation, unrepeated };
   }
 
@@ -395,7 +402,7 @@ export class JobTimes {
       // Only scheduled runs have a record of what they waited for.
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
       lateResult: describeLateResult(state, begun?.executions ?? []),
-      repetition: findRepetition(this.#runs, dueMs, runStamp),
+      repetition: findRepetition(this.#runs, dueMs, runStamp, planKeyOf(record)),
       unrepeated: this.#findUnrepeated(dueMs, (run) => run.runStamp === runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
@@ -503,7 +510,23 @@ export class JobTimes {
     if (found.length > 0) return wallMs(Math.min(...found));
     // Pages show when a late run started, so users also ask about this time.
     const started = this.#executions.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
-    return started?.scheduledAtMs ?? askedMs;
+    return started?.scheduledAtMs ?? this.#movedInto(askedMs, endMs) ?? askedMs;
+  }
+
+  /** Returns the due time of a run that the hours of the job let start in this period. */
+  #movedInto(fromMs: WallMs, toMs: number): WallMs | undefined {
+    const { state, rules } = this.#sources;
+    const job = state.job(this.#name);
+    if (job === undefined || job.hours === null || toMs <= this.#nowMs) return undefined;
+    const isInPeriod = (startMs: WallMs): boolean => startMs >= fromMs && startMs < toMs;
+    const held = state
+      .waitingWork(this.#name)
+      .find((work) => awaitsItsTime(work, this.#nowMs) && isInPeriod(work.dueAtMs));
+    if (held !== undefined) return held.scheduledAtMs;
+    const { previousMs } = this.#dueInfo(fromMs);
+    return previousMs !== null && isInPeriod(firstAllowedMs(openingsOf(rules, job), previousMs))
+      ? previousMs
+      : undefined;
   }
 
   /** If the job's chain was due at this time, returns when it was due again. Later runs don't answer a question about this cycle. */
@@ -519,8 +542,11 @@ export class JobTimes {
   }
 
   /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */
-  #runAt(atMs: WallMs): StoredRun | null {
-    const runs = this.#runs.filter(({ scheduledAtMs, executions }) => scheduledAtMs === atMs && executions.length > 0);
+  #runAt(atMs: WallMs, undoneKey: string | undefined): StoredRun | null {
+    const all = this.#runs.filter(({ scheduledAtMs, executions }) => scheduledAtMs === atMs && executions.length > 0);
+    // Of the planned runs that share the time, one is explained, and preferably one that is not done.
+    const key = all.some(({ cause }) => cause === 'schedule') ? undefined : (undoneKey ?? planKeyOf(all[0] ?? {}));
+    const runs = all.filter((run) => planKeyOf(run) === key);
     const first = runs.find(({ cause }) => cause === 'schedule') ?? runs[0] ?? null;
     // As in all lists, a repetition that didn't succeed determines the result.
     const repetition = runs.findLast(replacesResult);

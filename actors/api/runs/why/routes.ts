@@ -199,7 +199,7 @@ function* explainJob(
     verdict: verdict?.state,
     outcome,
     decided_by: decidedBy,
-    not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
+    not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, caller, situation.unrepeated),
     actions: actionsAt(services, caller, name, { situation, outcome, decidedBy }),
     problem: problem && { id: problem.id, title: problem.title },
     after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),

@@ -111,6 +111,7 @@ export interface Situation {
   readonly nodeProblem: string | null;
   /** Compares the job's tags with all nodes. This is slow in a large fleet, so a brief explanation doesn't call it. */
   readonly matchNodes: () => NodeMatches;
+  readonly isRemoved: (node: NodeName) => boolean;
   /** The nodes that are offline now, but are expected to return. */
   readonly offline: ReadonlySet<NodeName>;
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */

@@ -125,7 +125,7 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
     partially_failed: runs.every(hasSucceeded)
       ? `Succeeded${onNode || ' on only some nodes'}${took}`
       : endTexts.partially_failed,
-    lost: `Lost: ${lossText(last)}`,
+    lost: `Lost: ${lossText(last)}${situation.isRemoved(last.node) ? `. ${last.node} was removed from the cluster` : ''}`,
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };

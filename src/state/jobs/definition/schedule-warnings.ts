@@ -193,6 +193,8 @@ function valuesOf(text: string, kind: Parameters<typeof parseField>[1]): FieldVa
   return parsed.ok ? parsed.field : null;
 }
 
+const weekdayNames = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];
+
 function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   const [second, minute, hour, day, month, weekday] = fields;
   if (day === '*' || day === '?') return;
@@ -202,7 +204,7 @@ function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
     const nth = days !== null && weekdays?.values.length === 1 ? weekOf(days.values) : null;
     const both = nth === null ? [day, month, withPlus(weekday) ?? ''] : ['*', month, `${weekday}${nth}`];
     const meant = suggest([second, minute, hour, ...both]);
-    yield `the schedule matches ${/^\d+$/.test(day) ? 'day' : 'days'} ${day} of the month and also every ${weekday}, not only days on which both match${meant}`;
+    yield `the schedule matches ${/^\d+$/.test(day) ? 'day' : 'days'} ${day} of the month and also every ${weekday.replace(/(?<![/#\d])[0-7]\b/g, (number) => weekdayNames[Number(number) % 7] ?? number)}, not only days on which both match${meant}`;
   }
   if (days === null || days.star) return;
   const step = Number(/^(?:\*|1)\/(\d+)$/.exec(day)?.[1] ?? 0);
@@ -213,8 +215,6 @@ function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   const meant = suggest([second, minute, hour, days.values.slice(0, -1).join(','), month, weekday]);
   yield `${day} matches the days ${list}, and then the 1st of the next month${meant}`;
 }
-
-const weekdayNames = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];
 
 /** Finds steps such as `MON/2`. They count days within a week, although every second week was probably meant. */
 function* findWeekdayStep(fields: Fields, today: number, suggest: Suggest): Generator<string> {

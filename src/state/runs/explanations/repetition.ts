@@ -1,17 +1,23 @@
 import { nameRun } from '../../../common/starters.ts';
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
-import { isBelated } from '../launch/purposes.ts';
+import { isBelated, planKeyOf } from '../launch/purposes.ts';
 import type { RunResult } from '../records.ts';
 import { isRepetition, type StoredRun, starterOf } from '../runs.ts';
 
 /**
  * Returns the latest run that has repeated the run for a due time. Null if there is none. `runs` are all runs of the job,
- * oldest first. With `after`, only later runs than that one are considered.
+ * oldest first. With `after`, only later runs than that one are considered. `key`: that of a planned run, whose time others may share.
  */
-export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after: Stamp | null): StoredRun | null =>
+export const findRepetition = (
+  runs: readonly StoredRun[],
+  dueMs: WallMs,
+  after: Stamp | null,
+  key?: string,
+): StoredRun | null =>
   runs.findLast(
     (run) =>
       run.executions.length > 0 &&
+      (planKeyOf(run) === key || (after !== null && run.startedBy?.repeats === after)) &&
       (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
       // A child that was blocked starts at a later time than that of its cycle.
       (run.scheduledAtMs === dueMs

@@ -16,7 +16,7 @@ import { isBlocked } from '../reasons/reasons.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { limits as listLimits, unrepeatedParts } from '../unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { beforeTime, countUndoneBefore, lastUndonePlans } from '../unrepeated/undone-plans.ts';
+import { beforeTime, countUndoneBefore, firstUndonePlans, lastUndonePlans } from '../unrepeated/undone-plans.ts';
 import {
   countIn,
   firstAfter,
@@ -398,7 +398,9 @@ class ReportBuilder {
       // A run succeeds while its failing node is away, but that is no recovery.
       const failingSinceMs = answers.failure?.sinceMs ?? firstNodeFailureMs(this.#state, name);
       const isFailing = failingSinceMs <= Math.max(this.#query.toMs, ...recoveries);
-      const hasRecovered = kind === 'missed' ? isRepeated || later.length > 0 : !isFailing;
+      // The success of one planned run doesn't do the work of another.
+      const hasUndoneKeys = firstUndonePlans(this.#state, name, 1).some(({ atMs }) => atMs <= lastMs);
+      const hasRecovered = !hasUndoneKeys && (kind === 'missed' ? isRepeated || later.length > 0 : !isFailing);
       // A job that has succeeded since the missed run doesn't need to be run again.
       if (hasRecovered && kind === 'missed') continue;
       const status = hasRecovered ? 'recovered' : kind === 'missed' ? 'missed' : 'failed';

@@ -1,8 +1,10 @@
 import { type JobName, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { jobOfInstance } from '../../jobs/instances/names.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
+import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { runsAfterPause } from '../../pauses/run-after-pause.ts';
 import { awaitsAll } from '../chains/after.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
 import type { NodeRow } from '../node-rows/records.ts';
@@ -73,7 +75,7 @@ export function evidenceOfNodes(reads: VerdictReads, job: JobRecord): (row: Node
     const failure = failureOfRow(row);
     const stateOf = (run: UnrepeatedRun): VerdictState => stateOfPart(run, failure);
     const own = all.flatMap(({ run, nodes }) => (nodes?.has(row.node) === false ? [] : run));
-    const decision = latestOf(decidedNodes?.has(row.node) === false ? undefined : ownDecision(job), inherited);
+    const decision = latestOf(decidedNodes?.has(row.node) === false ? undefined : ownDecision(reads, job), inherited);
     const isExcused = due.status === 'owed' && doneMs < due.forMs && !isNodeExpected(state, job, row.node, due.forMs);
     return {
       due: isExcused ? { ...due, status: 'excused' } : due,
@@ -152,12 +154,20 @@ export function failureOfRow(row: NodeRow): Verdict | undefined {
   };
 }
 
-function ownDecision({ lastDecision, lastDone, parentJob }: JobRecord): Verdict | undefined {
+/** A pause that has ended without a run has skipped the work. */
+function isStillPaused({ state }: VerdictReads, job: JobRecord): boolean {
+  const pauses = state.list('schedulePauses');
+  return pauses.some(({ selector }) => selectsJob(selector, job)) || runsAfterPause(state, pauses, job.name);
+}
+
+function ownDecision(reads: VerdictReads, job: JobRecord): Verdict | undefined {
+  const { lastDecision, lastDone, parentJob } = job;
   if (lastDecision === null) return undefined;
   const { kind, forMs, atMs } = lastDecision;
   // A run succeeds without its absent nodes, whose parts can then be dismissed.
   const isOfPart = kind === 'dismissed' && forMs === lastDone?.forMs && atMs >= lastDone.atMs;
   if (forMs <= (lastDone?.forMs ?? 0) && !isOfPart) return undefined;
+  if (kind === 'paused' && !isStillPaused(reads, job)) return { state: 'skipped', forMs, sinceMs: atMs };
   if (kind !== 'unmatched') return { state: kind, forMs, sinceMs: atMs };
   return { state: parentJob === '' ? 'missed' : 'blocked', detail: 'no_node', forMs, sinceMs: forMs };
 }
@@ -170,9 +180,9 @@ export function findDecision(
 ): Verdict | undefined {
   if (job.parentJob === '') {
     const forMs = job.disabled ? firstUnlaunchedTime(reads, job) : undefined;
-    return forMs === undefined ? ownDecision(job) : { state: 'disabled', forMs, sinceMs: forMs };
+    return forMs === undefined ? ownDecision(reads, job) : { state: 'disabled', forMs, sinceMs: forMs };
   }
-  if (job.after?.on === 'failure' || (known?.size ?? 0) > SEARCHED_ANCESTORS) return ownDecision(job);
+  if (job.after?.on === 'failure' || (known?.size ?? 0) > SEARCHED_ANCESTORS) return ownDecision(reads, job);
   const seen = known ?? new Map<JobName, Verdict | undefined>();
   const doneMs = job.lastDone?.forMs ?? job.effectiveFromMs;
   const ofParents: Verdict[] = [];
@@ -182,10 +192,10 @@ export function findDecision(
     const isOfWhole = decision?.decidedFor !== undefined || parent.lastDecision?.nodes === undefined || parent.disabled;
     if (decision !== undefined && isOfWhole) ofParents.push({ decidedFor: jobOfInstance(parent.name), ...decision });
     // A join would have been due if its other parents have ended since its last success.
-    else if (!awaitsAll(job) || endedMsOf(parent) <= doneMs) return ownDecision(job);
+    else if (!awaitsAll(job) || endedMsOf(parent) <= doneMs) return ownDecision(reads, job);
   }
   const inherited = ofParents.find(({ forMs }) => forMs > doneMs);
-  return latestOf(ownDecision(job), inherited);
+  return latestOf(ownDecision(reads, job), inherited);
 }
 
 const endedMsOf = ({ lastDone, failure, unrepeated }: JobRecord): number =>

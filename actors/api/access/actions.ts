@@ -1,0 +1,165 @@
+/* What a caller can do with a job, a run, a planned run or a node. Pages offer exactly these actions. */
+
+import { hasDueTimes } from '../../../src/schedule/kinds.ts';
+import type { Role } from '../../../src/state/access/records.ts';
+import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import { isInstanceName } from '../../../src/state/jobs/instances/names.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { outboundTag } from '../../../src/state/nodes/targets.ts';
+import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import type { Run } from '../../../src/state/runs/records.ts';
+import { isRunningAgain } from '../../../src/state/runs/results/run-results.ts';
+import { findOutdatedReason } from '../../../src/state/runs/unrepeated/latest-only.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { type Caller, mayUse } from './authentication.ts';
+
+/** The role that each action needs for its job. */
+const roles = {
+  run: 'runner',
+  plan: 'runner',
+  rerun: 'runner',
+  backfill: 'runner',
+  stop: 'runner',
+  retry: 'runner',
+  cancel: 'runner',
+  override: 'operator',
+  dismiss: 'operator',
+  done: 'operator',
+  edit: 'operator',
+  enable: 'operator',
+  disable: 'operator',
+  pause: 'operator',
+  skip: 'operator',
+  rename: 'operator',
+  delete: 'operator',
+} as const satisfies Readonly<Record<string, Role>>;
+type Action = keyof typeof roles;
+
+/** To start an instance is to choose a node. */
+const roleFor = (action: Action, job: string): Role =>
+  isInstanceName(job) && ['run', 'plan', 'backfill'].includes(action) ? 'operator' : roles[action];
+
+/** Returns the actions that apply, and for which the caller has the role. */
+export function offered<Name extends Action>(
+  caller: Caller | null,
+  job: string,
+  applies: Readonly<Record<Name, boolean>>,
+): readonly Name[] {
+  const names = Object.keys(applies).filter((name): name is Name => name in roles);
+  return names.filter((name) => applies[name] && hasRoleFor(caller, roleFor(name, job), job));
+}
+
+export const jobActions = [
+  'run',
+  'plan',
+  'rerun',
+  'backfill',
+  'override',
+  'stop',
+  'dismiss',
+  'edit',
+  'enable',
+  'disable',
+  'pause',
+  'skip',
+  'rename',
+  'delete',
+] as const;
+
+const isStartable = ({ heartbeat, disabled }: JobRecord): boolean => heartbeat === null && !disabled;
+
+export function actionsOfJob(caller: Caller | null, job: JobRecord): readonly (typeof jobActions)[number][] {
+  const { name, disabled, parentJob, schedule, perNode } = job;
+  const canStart = isStartable(job);
+  const isScheduled = parentJob === '' && hasDueTimes(schedule);
+  const isDefined = !isInstanceName(name);
+  return offered(caller, name, {
+    run: canStart,
+    plan: canStart,
+    rerun: canStart,
+    backfill: canStart && isScheduled && perNode !== true,
+    override: canStart,
+    stop: true,
+    dismiss: true,
+    edit: true,
+    enable: isDefined && disabled,
+    disable: isDefined && !disabled,
+    pause: isDefined && !disabled,
+    skip: isScheduled && !disabled,
+    rename: isDefined,
+    delete: isDefined,
+  });
+}
+
+export const runActions = ['stop', 'rerun', 'dismiss', 'done'] as const;
+type RunAction = (typeof runActions)[number];
+
+export const isRepeatable = (job: JobRecord, work: Parameters<typeof findOutdatedReason>[1] | null): boolean =>
+  isStartable(job) && (work === null || findOutdatedReason(job, work) === null);
+
+export const actionsOfListed = (caller: Caller | null, job: JobRecord, listed: UnrepeatedRun): readonly RunAction[] =>
+  offered(caller, job.name, {
+    rerun: isRepeatable(job, listed),
+    dismiss: true,
+    done: job.dependentJobs !== null && listed.state !== 'blocked',
+  });
+
+interface RunAndWork {
+  readonly record: Run;
+  /** The record of its work, if that is not done. */
+  readonly listed: UnrepeatedRun | undefined;
+  /** The latest run that has repeated it. */
+  readonly repetition: Pick<Run, 'result'> | null;
+}
+
+/** Work that is done or under way is never offered again. */
+export function actionsOfRun(
+  caller: Caller | null,
+  job: JobRecord,
+  { record, listed, repetition }: RunAndWork,
+): readonly RunAction[] {
+  if (record.result === null || record.attempts.some(isRunningAgain)) return offered(caller, job.name, { stop: true });
+  if (repetition?.result === null) return [];
+  if (listed !== undefined) return actionsOfListed(caller, job, listed);
+  const purpose = purposeOf(record);
+  const isDone = record.result === 'succeeded' || repetition?.result === 'succeeded';
+  return offered(caller, job.name, {
+    rerun: !isDone && isRepeatable(job, purpose && { purpose, input: record.input }),
+  });
+}
+
+export const planActions = ['retry', 'rerun', 'dismiss', 'cancel', 'stop'] as const;
+
+export const nodeActions = [
+  'cordon',
+  'uncordon',
+  'drain',
+  'stop_draining',
+  'revoke',
+  'remove',
+  'remove_server',
+] as const;
+
+/** `status`: that of the member, or `restarting`. */
+export function actionsOfNode(
+  caller: Caller | null,
+  { tags, cordon }: ClusterMember,
+  status: ClusterMember['status'] | 'restarting',
+): readonly (typeof nodeActions)[number][] {
+  const mayCordon = mayUse(caller, 'operator of all jobs') && status === 'alive';
+  const isAdmin = mayUse(caller, 'admin');
+  const isServer = tags.server === 'true';
+  const isOutbound = outboundTag in tags;
+  const isAway = status === 'failed' || status === 'left';
+  const applies = {
+    cordon: mayCordon && cordon === undefined,
+    uncordon: mayCordon && cordon !== undefined,
+    drain: isAdmin && status === 'alive',
+    stop_draining: isAdmin && status === 'leaving' && !isServer,
+    revoke: isAdmin && isOutbound && (status === 'alive' || isAway),
+    remove: isAdmin && isAway && !isOutbound && !isServer,
+    remove_server: isAdmin && isAway && isServer,
+  };
+  return nodeActions.filter((action) => applies[action]);
+}
