@@ -2,7 +2,7 @@ import { type Query, QueryClient, QueryClientProvider } from '@tanstack/react-qu
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Router } from 'wouter';
-import { ApiError, uiBase } from './api/client.ts';
+import { isTemporary, uiBase } from './api/client.ts';
 import { stream } from './api/live.ts';
 import { loginWithLink } from './api/session.ts';
 import { App } from './layout/app.tsx';
@@ -12,10 +12,6 @@ import './styles/index.css';
 
 const old = currentAddressOf(location.hash);
 if (old !== null) history.replaceState(null, '', new URL(old, uiBase));
-
-/** Whether a request has failed because no server was available. */
-const isTemporary = (error: unknown): boolean =>
-  !(error instanceof ApiError) || error.status === 0 || error.status >= 500;
 
 const queries = new QueryClient({
   defaultOptions: {

@@ -45,6 +45,10 @@ export class ApiError extends Error {
   }
 }
 
+/** Whether a request has failed because no server was available. */
+export const isTemporary = (error: unknown): boolean =>
+  !(error instanceof ApiError) || error.status === 0 || error.status >= 500;
+
 /** Returns the text of an error, for the user. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

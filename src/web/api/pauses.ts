@@ -1,14 +1,9 @@
-import type { ListedJob, Operations } from '../../../dist/api-types.d.ts';
-import { hasDueTimes } from '../../schedule/kinds.ts';
-import { asksForAll } from '../../state/nodes/tag-conditions.ts';
-import { definingJob } from '../format/job-state.ts';
+import type { Operations } from '../../../dist/api-types.d.ts';
 import { useLiveQuery } from './live.ts';
 import { useWho } from './session.ts';
 
 /** A period in which the selected jobs don't start when they are due. */
 export type Pause = Operations['GET /v1/schedule-pauses']['answer'][number];
-type Selector = Pause['selector'];
-type SelectableJob = Pick<ListedJob, 'name' | 'owner' | 'tags' | 'metadata' | 'schedule' | 'parent_job'>;
 
 const restMs = 1_000;
 const restOfLimitedMs = 10_000;
@@ -28,19 +23,3 @@ export function usePauses(): readonly Pause[] {
   );
   return (answer?.body ?? []).filter(({ ended, until }) => !ended && Date.parse(until) > Date.now());
 }
-
-/** Returns the pause of the job's schedule. If there are several, returns the one that ends last. */
-export function pauseOf(pauses: readonly Pause[], job: SelectableJob): Pause | undefined {
-  if (job.parent_job === '' && !hasDueTimes(job.schedule)) return undefined;
-  const [longest] = pauses
-    .filter(({ selector }) => selects(selector, job))
-    .sort((a, b) => Date.parse(b.until) - Date.parse(a.until));
-  return longest;
-}
-
-const selects = ({ jobs = '', owner = '', tags = {}, metadata = {}, names }: Selector, job: SelectableJob): boolean =>
-  job.name.startsWith(jobs) &&
-  (names === undefined || names.includes(job.name) || names.includes(definingJob(job.name))) &&
-  (owner === '' || job.owner === owner) &&
-  Object.entries(metadata).every(([key, value]) => job.metadata?.[key] === value) &&
-  asksForAll(job.tags, tags);

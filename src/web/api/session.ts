@@ -5,9 +5,7 @@ import { request, tokenMissing } from './client.ts';
 import { stream, useConnection } from './live.ts';
 
 export type Who = Operations['GET /v1/whoami']['answer'];
-export type Role = NonNullable<Who['role']>;
 
-const roles: readonly Role[] = ['viewer', 'runner', 'operator', 'admin'];
 const key = ['who'];
 
 /** The current user. Null if not known yet. */
@@ -88,23 +86,3 @@ export async function showJobs(prefix: string): Promise<void> {
   await request('PUT /v1/whoami', { body: { jobs: prefix } });
   location.reload();
 }
-
-/**
- * Returns why the user isn't allowed to perform an action that requires the `needs` role. The action affects the given
- * job or, without `job`, all jobs. Null if the user is allowed to perform it, or if the permissions aren't known yet.
- */
-export function refusalOf(who: Who | null, needs: Role, job?: string): string | null {
-  if (who === null || who.role === null) return null;
-  const { grants = [] } = who;
-  if (grants.length > 1) {
-    const refusals = grants.map((grant) => refusalOf({ ...who, ...grant, grants: [] }, needs, job));
-    return refusals.includes(null) ? null : (refusals[0] ?? null);
-  }
-  if (roles.indexOf(who.role) < roles.indexOf(needs))
-    return `Requires the ${needs} role; ${who.name} has the ${who.role} role`;
-  const jobs = who.jobs ?? '';
-  if (job === undefined ? needs !== 'admin' || jobs === '' : job.startsWith(jobs)) return null;
-  return `${who.name} may only change jobs whose names begin with ${jobs}`;
-}
-
-export const useRefusal = (needs: Role, job?: string): string | null => refusalOf(useWho(), needs, job);

@@ -1,4 +1,6 @@
-import { type ActiveRun, activeRunsIn, notEnded } from './active-runs.ts';
+import { useQuery } from '@tanstack/react-query';
+import type { StartedRuns } from './active-runs.ts';
+import { type ActiveRun, activeRunsIn, notEnded, startedIn } from './active-runs.ts';
 import { messageOf, request } from './client.ts';
 import { listedLaunches } from './server-limits.ts';
 
@@ -68,3 +70,16 @@ async function requestStops(runs: readonly ActiveRun[]): Promise<readonly Refusa
   await Promise.all(Array.from({ length: requestsAtOnce }, work));
   return refusals;
 }
+
+/** The server caches long lists for a short time, so the first request is also sent this long after the start. */
+const countEveryMs = 2_000;
+
+/** Counts those of the started runs that have not ended. Null until that is known. */
+export const useActiveCount = (started: StartedRuns): number | null =>
+  useQuery({
+    queryKey: ['started runs', started.id],
+    queryFn: async ({ signal }) => startedIn(await loadActiveRuns(started.jobs, signal), started).length,
+    initialData: null,
+    staleTime: countEveryMs,
+    refetchInterval: countEveryMs,
+  }).data;

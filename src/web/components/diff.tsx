@@ -1,5 +1,6 @@
 import type { JobChange } from '../../../dist/api-types.d.ts';
 import { changedLines } from '../../encoding/changed-lines.ts';
+import { flatValues, isJsonObject } from '../../encoding/json-object.ts';
 import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { capital } from '../format/formats.ts';
 
@@ -12,7 +13,7 @@ const longest = 14;
 export function Diff({ settings }: { readonly settings: readonly Setting[] }) {
   return (
     <div className="diff">
-      {settings.map(shortChange).map(({ key, before, after }) => {
+      {settings.map(readableChange).map(({ key, before, after }) => {
         if (before === after) {
           return (
             <p key={key} className="brief">
@@ -21,7 +22,7 @@ export function Diff({ settings }: { readonly settings: readonly Setting[] }) {
             </p>
           );
         }
-        if (Math.max(before?.length ?? 0, after?.length ?? 0) <= longest) {
+        if (Math.max(before?.length ?? 0, after?.length ?? 0) <= longest && !`${before}${after}`.includes('\n')) {
           return (
             <p key={key} className="brief">
               <span>{key}</span>
@@ -59,14 +60,27 @@ export function settingsTitle(settings: readonly Setting[]): string {
   return settings.length === 2 ? `${start} and ${second}` : `${start} and ${settings.length - 1} more settings`;
 }
 
-/** Combines several changes, latest first, into the difference between the oldest and the newest version. */
-export function combined(changes: readonly (readonly Setting[])[]): readonly Setting[] {
-  const all = new Map<string, Setting>();
-  for (const { key, before, after } of changes.flat())
-    all.set(key, { key, before, after: (all.get(key) ?? { after }).after });
-  return [...all.values()].filter(({ before, after }) => before !== after || before === '***');
+/** Returns a change in the short spelling, with one line for each item of a list instead of JSON. */
+export function readableChange(setting: Setting): Setting {
+  const { key, before, after } = shortChange(setting);
+  // The body of a request may be JSON too, and is shown as it is sent.
+  if (/(?:^|\.)(?:body|payload|message|command|script)$/.test(key)) return { key, before, after };
+  return { key, before: before && linesOfList(before), after: after && linesOfList(after) };
 }
 
-/** Swaps old and new values. */
-export const reversed = (settings: readonly Setting[]): readonly Setting[] =>
-  settings.map(({ key, before, after }) => ({ key, before: after, after: before }));
+function linesOfList(value: string): string {
+  try {
+    const list: unknown = JSON.parse(value);
+    return Array.isArray(list) && list.length > 0 ? list.map(itemWords).join('\n') : value;
+  } catch {
+    return value;
+  }
+}
+
+const itemWords = (item: unknown): string =>
+  isJsonObject(item)
+    ? flatValues(item)
+        .filter(([, text]) => text !== 'null' && text !== '')
+        .map((pair) => pair.join(': '))
+        .join(', ')
+    : String(item);

@@ -3,11 +3,17 @@ import type { Preview } from '../../../dist/api-types.d.ts';
 import { useCalendars } from '../api/calendars.ts';
 import { useClusterZone } from '../api/cluster-zone.ts';
 import { fromNow } from '../format/duration.ts';
-import { dateFormat } from '../format/formats.ts';
 import { isFarOff } from '../format/time-of-day.ts';
-import { type ClockChange, clockChange, isZone, ownZone } from '../format/zone.ts';
+import {
+  asWritten,
+  type ClockChange,
+  clockChange,
+  isZone,
+  offsetMs,
+  ownZone,
+  writtenOffsetMs,
+} from '../format/zone.ts';
 import { Icon } from './icon.tsx';
-import { exactTime } from './times.tsx';
 import { useNow } from './use-now.ts';
 
 interface Props {
@@ -27,40 +33,45 @@ interface Props {
 export function DueTimes({ times, zone, leftOut = [], waiting = [] }: Props) {
   const nowMs = useNow(1_000);
   const timeZone = useShownZone(zone);
-  const reasons = new Map(leftOut.map((time) => [Date.parse(time.time), time]));
-  const starts = new Map(waiting.map(({ time, starts_at: start }) => [Date.parse(time), Date.parse(start)]));
-  const instants = [...times.map((time) => Date.parse(time)), ...reasons.keys()].sort((a, b) => a - b);
-  const isOwn = instants.every((at) => sameClock(at, timeZone));
+  const reasons = new Map(leftOut.map((time) => [time.time, time]));
+  const starts = new Map(waiting.map(({ time, starts_at: start }) => [time, start]));
+  const all = [...times, ...reasons.keys()].sort((a, b) => Date.parse(a) - Date.parse(b));
+  const isOwn = all.every(isOwnClock);
   return (
     <ol className="due">
-      {instants.map((at, index) => {
-        const change = clockChange(index === 0 ? nowMs : (instants[index - 1] ?? at), at, timeZone);
+      {all.map((at, index) => {
+        const previous = all[index - 1];
+        const change =
+          timeZone === ''
+            ? null
+            : clockChange(previous === undefined ? nowMs : Date.parse(previous), Date.parse(at), timeZone);
+        // Only the browser can say when the clocks change, so it must agree with the server.
+        const isChanged = change !== null && offsetMs(Date.parse(at), timeZone) === writtenOffsetMs(at);
         const skipped = reasons.get(at);
-        const startMs = starts.get(at);
-        const ownTime = isOwn ? '' : `${ownClock(at, timeZone)} your time`;
+        const start = starts.get(at);
+        const ownTime = isOwn ? '' : `${ownClock(at)} your time`;
         return (
           <Fragment key={at}>
-            {change !== null && <Shift change={change} timeZone={timeZone} />}
-            <li title={exactTime(at, timeZone)} className={skipped === undefined ? undefined : 'left-out'}>
-              <span>{day(at, timeZone)}</span>
+            {' '}
+            {isChanged && <Shift change={change} timeZone={timeZone} />}{' '}
+            <li title={`${at}${ownTime && `, ${ownTime}`}`} className={skipped === undefined ? undefined : 'left-out'}>
+              <span>{day(at)}</span>
               {skipped === undefined ? (
                 <>
-                  <span>{clock(at, timeZone)}</span>
+                  <span>{clock(at)}</span>
                   <span className="quiet one-line">
-                    {startMs === undefined ? ownTime : `waits until ${laterClock(startMs, at, timeZone)}`}
+                    {start === undefined ? ownTime : `waits until ${laterClock(start, at)}`}
                   </span>
-                  <span className="quiet">{fromNow(Math.max(0, (startMs ?? at) - nowMs))}</span>
+                  <span className="quiet">{fromNow(Math.max(0, Date.parse(start ?? at) - nowMs))}</span>
                 </>
               ) : (
                 <>
-                  <del>{clock(at, timeZone)}</del>
+                  <del>{clock(at)}</del>
                   <span className="state skipped">
                     <Icon name="skipped" />
                     <span className="one-line">
-                      {skipped.until === undefined
-                        ? 'Skipped'
-                        : `To ${laterClock(Date.parse(skipped.until), at, timeZone)}`}
-                      : <Reason of={skipped} />
+                      {skipped.until === undefined ? 'Skipped' : `To ${laterClock(skipped.until, at)}`}:{' '}
+                      <Reason of={skipped} />
                     </span>
                   </span>
                 </>
@@ -84,11 +95,12 @@ function Reason({ of: { time, by, calendar } }: { readonly of: LeftOutTime }) {
 }
 
 function Shift({ change: { atMs, byMs }, timeZone }: { readonly change: ClockChange; readonly timeZone: string }) {
+  const at = inZone(atMs, timeZone);
   const hours = Math.abs(byMs) / 3_600_000;
   return (
     <li className="shift">
-      <span>{day(atMs, timeZone)}</span>
-      <span>{clock(atMs, timeZone)}</span>
+      <span>{day(at)}</span>
+      <span>{clock(at)}</span>
       <span className="state">
         <Icon name="clockChange" />
         clocks go {byMs > 0 ? 'forward' : 'back'} {hours === 1 ? 'an hour' : `${hours} hours`}
@@ -98,47 +110,42 @@ function Shift({ change: { atMs, byMs }, timeZone }: { readonly change: ClockCha
 }
 
 /** Writes a due time on one line, in the job's time zone. */
-export function DueWords({ time, zone }: { readonly time: string; readonly zone: string }) {
-  const timeZone = useShownZone(zone);
-  const date = dateFormat({ timeZone, weekday: 'short', day: 'numeric', month: 'long' }).format(Date.parse(time));
-  return `${date}, ${clock(Date.parse(time), timeZone)}`;
-}
+export const dueWords = (time: string): string =>
+  `${asWritten(time, { weekday: 'short', day: 'numeric', month: 'long' })}, ${clock(time)}`;
 
 /** Describes the time zone, for example "Europe/Berlin (your time zone)". */
 export function ZoneWords({ times, zone }: Pick<Props, 'times' | 'zone'>) {
-  const timeZone = useShownZone(zone);
-  if (times.length === 0) return null;
-  const isOwn = times.every((time) => sameClock(Date.parse(time), timeZone));
-  return isOwn ? `${timeZone} (your time zone)` : zone === timeZone ? zone : `${timeZone} (cluster default)`;
+  const clusterZone = useClusterZone();
+  const name = zone || clusterZone;
+  if (times.length === 0 || name === '') return null;
+  if (times.every(isOwnClock)) return `${name} (your time zone)`;
+  return zone === '' ? `${name} (cluster default)` : zone;
 }
 
-/** Returns the job's time zone, or that of the browser while it isn't known. */
+/** Returns the job's time zone. Empty while it isn't known, and if the browser doesn't know it. */
 function useShownZone(zone: string): string {
   const clusterZone = useClusterZone();
   const name = zone || clusterZone;
-  return name !== '' && isZone(name) ? name : ownZone;
+  return name !== '' && isZone(name) ? name : '';
 }
 
-const sameClock = (at: number, timeZone: string): boolean =>
-  day(at, timeZone) + clock(at, timeZone) === day(at, ownZone) + clock(at, ownZone);
+/** Returns the local time of an instant, written as if it were UTC. */
+const inZone = (atMs: number, timeZone: string): string => new Date(atMs + offsetMs(atMs, timeZone)).toISOString();
 
-function day(at: number, timeZone: string): string {
-  const more = isFarOff(at) ? ({ year: 'numeric' } as const) : ({ weekday: 'short' } as const);
-  return dateFormat({ timeZone, ...more, day: 'numeric', month: 'short' }).format(at);
+const isOwnClock = (time: string): boolean => writtenOffsetMs(time) === offsetMs(Date.parse(time), ownZone);
+
+function day(time: string): string {
+  const more = isFarOff(Date.parse(time)) ? ({ year: 'numeric' } as const) : ({ weekday: 'short' } as const);
+  return asWritten(time, { ...more, day: 'numeric', month: 'short' });
 }
 
-function clock(at: number, timeZone: string): string {
-  const second = at % 60_000 === 0 ? {} : ({ second: '2-digit' } as const);
-  return dateFormat({ timeZone, hour: '2-digit', minute: '2-digit', ...second }).format(at);
+function clock(time: string): string {
+  const second = Date.parse(time) % 60_000 === 0 ? {} : ({ second: '2-digit' } as const);
+  return asWritten(time, { hour: '2-digit', minute: '2-digit', ...second });
 }
 
-/** Formats a time within a week after `fromMs`, with its weekday if it is on another day. */
-const laterClock = (at: number, fromMs: number, timeZone: string): string =>
-  day(at, timeZone) === day(fromMs, timeZone)
-    ? clock(at, timeZone)
-    : `${dateFormat({ timeZone, weekday: 'short' }).format(at)} ${clock(at, timeZone)}`;
+/** Formats a time within a week of `other`, with its weekday if it is on another day. */
+const laterClock = (time: string, other: string): string =>
+  day(time) === day(other) ? clock(time) : `${asWritten(time, { weekday: 'short' })} ${clock(time)}`;
 
-const ownClock = (at: number, timeZone: string): string =>
-  day(at, timeZone) === day(at, ownZone)
-    ? clock(at, ownZone)
-    : `${dateFormat({ timeZone: ownZone, weekday: 'short' }).format(at)} ${clock(at, ownZone)}`;
+const ownClock = (time: string): string => laterClock(inZone(Date.parse(time), ownZone), time);

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { useRefusal } from '../api/session.ts';
+import { Offered } from './action-button.tsx';
 
 interface Props {
   readonly className: string;
@@ -12,5 +12,13 @@ interface Props {
 
 /** A link to the job form. It is left out if the user isn't allowed to save the form. */
 export function FormLink({ job, ...link }: Props) {
-  return useRefusal('operator', job) === null ? <Link {...link} /> : null;
+  return job === undefined ? (
+    <Offered route="POST /v1/jobs">
+      <Link {...link} />
+    </Offered>
+  ) : (
+    <Offered job={job} action="edit">
+      <Link {...link} />
+    </Offered>
+  );
 }

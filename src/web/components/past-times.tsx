@@ -1,16 +1,18 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
-import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Job, Operations } from '../../../dist/api-types.d.ts';
-import { describeBackfill } from '../../common/backfill-counts.ts';
+import { wallMs } from '../../common/units.ts';
 import { request } from '../api/client.ts';
-import { useLiveQuery } from '../api/live.ts';
+import { useClusterZone } from '../api/cluster-zone.ts';
+import { usePlan } from '../api/plans.ts';
 import { roughly } from '../format/duration.ts';
 import { countText, pairTexts } from '../format/formats.ts';
 import { commonParams, defaultRules, type ParamRules, paramsAt } from '../format/run-params.ts';
-import { fieldTime, timeOfDay, whenWords } from '../format/time-of-day.ts';
-import { scheduledDuringBackfill } from '../format/waiting.ts';
+import { timeOfDay } from '../format/time-of-day.ts';
+import { backfillWords, scheduledDuringBackfill } from '../format/waiting.ts';
+import { jobZone } from '../format/zone.ts';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
+import { dueWords, ZoneWords } from './due-times.tsx';
 import { Icon } from './icon.tsx';
 import { ParamRulesFields } from './param-rules.tsx';
 import { Segments } from './segments.tsx';
@@ -31,9 +33,7 @@ interface Props {
 const dayMs = 86_400_000;
 const minuteMs = 60_000;
 const shownDays = 7;
-
-/** Returns the local date in the format of date fields, such as "2026-12-01". */
-const dayOf = (atMs: number): string => fieldTime(atMs).slice(0, 10);
+const pollMs = 2_000;
 
 const isOpen = ({ state, may_have_succeeded }: DueTime): boolean =>
   state !== 'succeeded' && state !== 'running' && !may_have_succeeded;
@@ -42,23 +42,30 @@ const isOpen = ({ state, may_have_succeeded }: DueTime): boolean =>
 export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
   const { name, params = [] } = job;
   const id = useId();
+  const zone = jobZone(job, useClusterZone());
+  /** The date in the job's time zone, in the format of date fields. */
+  const dayOf = (atMs: number): string => new Date(atMs + zone.offsetMs(wallMs(atMs))).toISOString().slice(0, 10);
   const [from, setFrom] = useState(() => dueTime ?? dayOf(Date.now() - shownDays * dayMs));
-  const [to, setTo] = useState(() => dueTime ?? dayOf(Date.now()));
+  const [typedTo, setTo] = useState(dueTime);
+  const to = typedTo ?? dayOf(Date.now());
   const [atOnce, setAtOnce] = useState('1');
   const [isAll, setAll] = useState(false);
   const [left, setLeft] = useState<ReadonlySet<string>>(new Set());
   const [rules, setRules] = useState(() => defaultRules(params));
   const { attempt, error: refusal, isBusy } = useAttempt();
   const query = { ...(from === '' ? {} : { from }), ...(to === '' ? {} : { to }) };
-  const { answer, isPrevious, error, renew } = useLiveQuery('GET /v1/jobs/{job}/backfill', query, {
-    path: { job: name },
-    concerns: (event) => event.job === name,
-  });
-  const times = answer?.body.due_times ?? [];
-  const underWay = answer?.body.under_way ?? null;
+  const path = { job: name };
+  const { plan, latest, error, renew } = usePlan(
+    ['backfill', name, query],
+    async (signal) => (await request('GET /v1/jobs/{job}/backfill', { path, query, signal })).body,
+    { pollMs },
+  );
+  const times = latest?.due_times ?? [];
+  const underWay = latest?.under_way ?? null;
   const open = times.filter(isOpen);
   const shown = isAll ? times : open;
   const chosen = shown.filter(({ time }) => !left.has(time));
+  const repeated = chosen.filter(({ state }) => state === 'succeeded').length;
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     const dueTimes = chosen.map(({ time }) => {
@@ -113,14 +120,24 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
         <Segments
           label="Scheduled times"
           options={[
-            [false, `Without success (${open.length})`],
-            [true, `All (${times.length})`],
+            [false, `Without success${latest === undefined ? '' : ` (${open.length})`}`],
+            [true, `All${latest === undefined ? '' : ` (${times.length})`}`],
           ]}
           value={isAll}
           onSelect={setAll}
         />
-        {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
+        {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}{' '}
+        <p className="quiet small">
+          <ZoneWords times={times.map(({ time }) => time)} zone={job.timezone} />
+        </p>{' '}
         <div className="sunken">
+          {' '}
+          {repeated > 0 && (
+            <p>
+              <b>{countText(repeated, 'selected run has', 'selected runs have')} already succeeded,</b> and will run
+              again.
+            </p>
+          )}
           {!isAll && times.some((time) => time.may_have_succeeded) && (
             <p>
               <b>Incomplete:</b> some results are no longer stored. Runs that may have succeeded are only listed under
@@ -129,12 +146,12 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
           )}
           {underWay !== null ? (
             <p>
-              <b>{underWay.stopping ? 'Backfill cancelled' : 'Backfill in progress'}:</b> {describeBackfill(underWay)}.
+              <b>{underWay.stopping ? 'Backfill cancelled' : 'Backfill in progress'}:</b> {backfillWords(underWay)}.
             </p>
           ) : chosen.length === 0 ? (
-            <p>No runs selected</p>
+            latest && <p>No runs selected</p>
           ) : (
-            <Plan job={job} count={chosen.length} atOnce={Number(atOnce)} />
+            <Plan job={job} count={chosen.length} atOnce={Number(atOnce)} opensAt={latest?.opens_at} />
           )}
         </div>
         <Problem error={refusal ?? error?.message ?? null} />
@@ -154,7 +171,7 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
             <button
               className="button main"
               type="submit"
-              disabled={chosen.length === 0 || isPrevious || underWay !== null || isBusy}
+              disabled={chosen.length === 0 || plan === undefined || underWay !== null || isBusy}
             >
               <Icon name="run" />
               Backfill {countText(chosen.length, 'run')}
@@ -181,7 +198,7 @@ const DueTimes = ({ times, left, pick, rules }: DueTimesProps) => (
       return (
         <label key={time}>
           <input className="pick" type="checkbox" checked={!left.has(time)} onChange={() => pick(time)} />
-          <span title={time}>{whenWords(Date.parse(time))}</span>
+          <span title={time}>{dueWords(time)}</span>
           <Then dueTime={dueTime} />
           <span className="code quiet">{pairTexts(paramsAt(rules, time)).join(' ')}</span>
         </label>
@@ -190,15 +207,21 @@ const DueTimes = ({ times, left, pick, rules }: DueTimesProps) => (
   </section>
 );
 
+interface PlanProps {
+  readonly job: Job;
+  readonly count: number;
+  readonly atOnce: number;
+  readonly opensAt: string | undefined;
+}
+
 /** Shows how many runs will be started and how long they will take. */
-function Plan({ job, count, atOnce }: { readonly job: Job; readonly count: number; readonly atOnce: number }) {
-  const { data: usualMs = null } = useQuery({
-    queryKey: ['usual', job.name],
-    queryFn: async ({ signal }) => {
-      const { body } = await request('GET /v1/jobs/{job}', { path: { job: job.name }, query: { runs: 1 }, signal });
-      return body.usual_ms ?? null;
-    },
-  });
+function Plan({ job, count, atOnce, opensAt }: PlanProps) {
+  const { plan: usualMs } = usePlan(
+    ['usual', job.name],
+    async (signal) =>
+      (await request('GET /v1/jobs/{job}', { path: { job: job.name }, query: { runs: 1 }, signal })).body.usual_ms ??
+      null,
+  );
   const followers = job.dependent_jobs ?? [];
   const tookMs = (usualMs ?? 0) * Math.ceil(count / atOnce);
   const doneMs = Math.round((Date.now() + tookMs) / minuteMs) * minuteMs;
@@ -208,12 +231,17 @@ function Plan({ job, count, atOnce }: { readonly job: Job; readonly count: numbe
         {countText(count, 'run')}
         {count > 1 && (atOnce === 1 ? ', one after the other' : `, ${atOnce} in parallel`)}
       </b>
-      {tookMs >= minuteMs && `. Takes about ${roughly(tookMs)}, until around ${timeOfDay(doneMs)}`}. Each run receives
-      its original scheduled time. {scheduledDuringBackfill(job.concurrency)}
+      {opensAt !== undefined && `. Waits until ${timeOfDay(opensAt)}, when the hours of the job begin`}
+      {opensAt === undefined &&
+        tookMs >= minuteMs &&
+        `. Takes about ${roughly(tookMs)}, until around ${timeOfDay(doneMs)}`}
+      . Each run receives its original scheduled time. {scheduledDuringBackfill(job.concurrency)}
       {followers.length > 0 && ` The jobs that follow it run too: ${followers.join(', ')}.`}
     </p>
   );
 }
 
-const Then = ({ dueTime: { state } }: { readonly dueTime: DueTime }) =>
-  state === 'unknown' ? <span className="quiet">No record</span> : <State state={state} />;
+function Then({ dueTime: { state, starts_at: start } }: { readonly dueTime: DueTime }) {
+  if (start !== undefined) return <State state="waiting" label={`Waits until ${timeOfDay(start)}`} />;
+  return state === 'unknown' ? <span className="quiet">No record</span> : <State state={state} />;
+}

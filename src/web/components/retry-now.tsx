@@ -26,7 +26,7 @@ export function RetryNow({ job, runKey: key, className, children }: Props) {
     );
   return (
     <>
-      <ActionButton needs="runner" job={job} className={className} disabled={isBusy} onClick={() => setAsking(true)}>
+      <ActionButton job={job} action="plan" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
         Retry now
       </ActionButton>
       <Problem error={error} />

@@ -8,6 +8,7 @@ import {
   obstaclesOf,
 } from '../../state/runs/explanations/run-obstacles.ts';
 import { request } from '../api/client.ts';
+import { capital } from '../format/formats.ts';
 import { timeOfDay } from '../format/time-of-day.ts';
 import { DialogTitle } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
@@ -19,28 +20,37 @@ interface Asked {
   readonly job: string;
   readonly verb: 'Run' | 'Rerun';
   readonly obstacles: Obstacles;
+  readonly notes: readonly string[];
   readonly answer: (permission: Permission | null) => void;
 }
 
 const question = createQuestion<Asked>();
 
+interface RunOptions {
+  readonly isPerNode?: boolean;
+  /** The server's notes that the user has just read. */
+  readonly seenNotes?: readonly string[];
+}
+
 /**
- * Offers to queue a manual run that can't start now, or would overlap another one. Returns the keys for its request, or
- * null if the user has cancelled. `nodes`: the chosen ones.
+ * Asks before a manual run that can't start now, or about which the server has something to say. Returns the keys for its
+ * request, or null if the user has cancelled. `nodes`: the chosen ones.
  */
 async function choosePermission(
   job: string,
-  isPerNode: boolean,
   nodes: readonly string[] | undefined,
+  { isPerNode = false, seenNotes = [] }: RunOptions,
 ): Promise<Permission | null> {
-  // If this fails, the request that starts the job reports why.
-  const found = await request('GET /v1/jobs/{job}/obstacles', { path: { job } }).catch(() => null);
-  if (found === null || !found.body.can_queue) return {};
-  const obstacles = obstaclesOf(found.body, isPerNode, nodes);
-  return hasObstacles(obstacles)
-    ? await new Promise((answer) => question.ask({ job, verb: 'Run', obstacles, answer }))
-    : {};
+  const { body } = await request('GET /v1/jobs/{job}/obstacles', { path: { job } });
+  // The request that starts a disabled job reports why it can't.
+  if (!body.can_queue) return {};
+  const obstacles = obstaclesOf(body, isPerNode, nodes);
+  const notes = body.notes.filter((note) => !seenNotes.includes(note));
+  if (!hasObstacles(obstacles) && notes.length === 0) return {};
+  return await new Promise((answer) => question.ask({ job, verb: 'Run', obstacles, notes, answer }));
 }
+
+export const RunNotes = ({ notes }: Pick<Asked, 'notes'>) => notes.map((note) => <p key={note}>{capital(note)}.</p>);
 
 function titleOf({ opensAt, awayNodes }: Obstacles): string {
   if (opensAt !== undefined) return 'Outside the allowed hours';
@@ -62,19 +72,37 @@ const describeAnyway = ({ overlaps }: Obstacles): string =>
 export function ObstacleQuestion() {
   const asked = question.useQuestion();
   if (asked === null) return null;
-  const { job, verb, obstacles } = asked;
+  const { job, verb, obstacles, notes } = asked;
   const answer = (permission: Permission | null): void => {
     question.ask(null);
     asked.answer(permission);
   };
+
   const start = describeQueuedStart(obstacles, timeOfDay);
   const canStartNow = obstacles.awayNodes.length === 0;
+  if (!hasObstacles(obstacles)) {
+    return (
+      <Dialog className="dialog" open onClose={() => answer(null)} backdrop={<div className="backdrop" />}>
+        <DialogTitle>Start an additional run of {job}?</DialogTitle>
+        <DialogDescription render={<div />}>
+          <RunNotes notes={notes} />
+        </DialogDescription>
+        <div className="dialog-buttons">
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
+          <button className="button main" type="button" onClick={() => answer({})}>
+            Start an additional run
+          </button>
+        </div>
+      </Dialog>
+    );
+  }
   return (
     <Dialog className="dialog" open onClose={() => answer(null)} backdrop={<div className="backdrop" />}>
       <DialogTitle>{titleOf(obstacles)}</DialogTitle>
       <DialogDescription>
         <b>{job}</b>: {describeObstacles(obstacles, timeOfDay).join(', and ')}.
       </DialogDescription>
+      <RunNotes notes={notes} />
       <dl className="outcomes">
         <dt>
           {verb} {start}
@@ -104,9 +132,9 @@ export function ObstacleQuestion() {
 }
 
 /** Starts a manual run after `choosePermission`. Null if the user has cancelled. */
-export async function runAfterAsking(job: string, input: RunInput = {}, isPerNode = false) {
+export async function runAfterAsking(job: string, input: RunInput = {}, options: RunOptions = {}) {
   const nodes = input.nodes ?? (input.node ? [input.node] : undefined);
-  const permission = await choosePermission(job, isPerNode, nodes);
+  const permission = await choosePermission(job, nodes, options);
   if (permission === null) return null;
   const body = { ...input, ...permission };
   return await request('POST /v1/jobs/{job}/run', { path: { job }, ...(Object.keys(body).length > 0 && { body }) });
@@ -131,8 +159,8 @@ export async function rerunFailedNodes(job: string, nodes?: readonly string[]) {
 
 /** A rerun waits for active runs and for absent nodes by itself, so only the hours leave a choice. */
 async function chooseRerunPermission(job: string): Promise<Permission | null> {
-  const found = await request('GET /v1/jobs/{job}/obstacles', { path: { job } }).catch(() => null);
-  if (found?.body.opens_at === undefined) return {};
+  const found = await request('GET /v1/jobs/{job}/obstacles', { path: { job } });
+  if (found.body.opens_at === undefined) return {};
   const obstacles = { opensAt: found.body.opens_at, overlaps: [], awayNodes: [] };
-  return await new Promise((answer) => question.ask({ job, verb: 'Rerun', obstacles, answer }));
+  return await new Promise((answer) => question.ask({ job, verb: 'Rerun', obstacles, notes: [], answer }));
 }

@@ -1,19 +1,17 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } from 'react';
-import type { Job, RunInput } from '../../../dist/api-types.d.ts';
-import { describeRunWithoutParents } from '../../state/runs/explanations/manual-runs.ts';
+import type { Job, ListedJob, RunInput } from '../../../dist/api-types.d.ts';
 import { request } from '../api/client.ts';
-import { useRefusal } from '../api/session.ts';
+import { allows } from '../api/offers.ts';
+import { usePlan } from '../api/plans.ts';
 import { usePlacement, useTargets } from '../api/targets.ts';
-import { parentsOf } from '../format/after.ts';
-import { capital } from '../format/formats.ts';
 import { readRunOn, runOnWords, tagsFor } from '../format/run-on.ts';
 import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
-import { runAfterAsking } from './run-obstacles.tsx';
+import { RunNotes, runAfterAsking } from './run-obstacles.tsx';
 import { Segments } from './segments.tsx';
 import { useAttempt } from './use-attempt.ts';
 
@@ -25,8 +23,7 @@ export const needsValues = ({ params = [] }: Pick<Job, 'params'>): boolean =>
   params.some((param) => param.required === true && (param.default ?? '') === '');
 
 interface Props {
-  readonly job: Job;
-  /** The input of the run to repeat. Undefined to start with the job's default values. */
+  readonly job: ListedJob /** The input of the run to repeat. Undefined to start with the job's default values. */;
   readonly input?: RunInput | undefined;
   readonly onClose: () => void;
   readonly onStarted: () => void;
@@ -43,7 +40,11 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
   const { attempt, error, isBusy } = useAttempt();
   const [start, setStart] = useState<string | null>(null);
   const client = useQueryClient();
-  const mayChange = useRefusal('operator', job.name) === null && start === null;
+  const mayChange = allows(job, 'override') && start === null;
+  const { plan: notes = [] } = usePlan(
+    ['run', job.name],
+    async (signal) => (await request('GET /v1/jobs/{job}/obstacles', { path: { job: job.name }, signal })).body.notes,
+  );
   const changed = Object.entries(saved).flatMap(([key, value]) => {
     const now = others[key as keyof typeof saved];
     return now === value ? [] : [[key, now]];
@@ -58,7 +59,8 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
       if (job.metadata?.crontab !== undefined && (hasMark(body.command) || hasMark(body.env)))
         throw new Error('Replace *** with the password, or undo your change');
       if (start === null) {
-        if ((await runAfterAsking(job.name, body, job.per_node === true)) === null) return;
+        const options = { isPerNode: job.per_node === true, seenNotes: notes };
+        if ((await runAfterAsking(job.name, body, options)) === null) return;
       } else {
         const plan = { at: new Date(start).toISOString(), params: values };
         await request('POST /v1/jobs/{job}/planned-runs', { path, body: plan });
@@ -94,7 +96,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
               <b>Starts later.</b> The run uses the job definition at that time.
             </p>
           )}
-          {job.parent_job !== '' && <p>{capital(describeRunWithoutParents(parentsOf(job), job.dependent_jobs))}.</p>}
+          {start === null && <RunNotes notes={notes} />}
           {given.length > 0 && <p className="code">{given.map((pair) => pair.join('=')).join(' ')}</p>}
         </div>
         <Problem error={error} />

@@ -1,11 +1,12 @@
-import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { Operations, RecentExecution, WaitingExecution } from '../../../dist/api-types.d.ts';
-import { messageOf, request } from '../api/client.ts';
+import { codeOf, messageOf, request } from '../api/client.ts';
+import { usePlan } from '../api/plans.ts';
 import { roughly } from '../format/duration.ts';
 import { countText } from '../format/formats.ts';
 import { ActionButton } from './action-button.tsx';
-import { Confirm } from './confirm.tsx';
+import { Confirm, Consequences } from './confirm.tsx';
 import { Problem } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { createQuestion } from './question.ts';
@@ -57,8 +58,8 @@ interface StopProps {
 /** Stops a run if the user confirms it. The button is disabled while the run is being stopped. */
 export const StopButton = ({ run, className }: StopProps) => (
   <ActionButton
-    needs="runner"
     job={run.job_name}
+    action="stop"
     className={className}
     onClick={() => askToStop(run)}
     disabled={run.stop !== undefined}
@@ -79,7 +80,7 @@ export function StopWaiting({ run, className }: WaitingProps) {
   if (id === undefined) return null;
   const stop = (): void => askToStop({ id, run: id, job_name: job, key, next_attempt: attempts });
   return (
-    <ActionButton needs="runner" job={job} className={className} onClick={stop}>
+    <ActionButton job={job} action="stop" className={className} onClick={stop}>
       Stop…
     </ActionButton>
   );
@@ -121,19 +122,14 @@ async function hasOtherNodes(attempt: ActiveRun): Promise<boolean> {
   return body.attempts.filter(({ state }) => state === 'running' || state === 'waiting').length > 1;
 }
 
-const useFollowers = (job: string): string | undefined =>
-  useQuery({ queryKey: ['followers', job], queryFn: ({ signal }) => loadFollowers(job, signal), gcTime: 0 }).data;
-
 function RunQuestion(asked: AskedFor<'run'>) {
   const { job, run, error = null } = asked;
-  const followers = useFollowers(job);
   const [isOnlyAttempt, setOnlyAttempt] = useState(false);
-  const { data: isShared } = useQuery({
-    queryKey: ['other nodes', run.id],
-    queryFn: () => hasOtherNodes(run),
-    enabled: isRunning(run),
-    gcTime: 0,
-  });
+  const effects = usePlan(['stop', job, run.id], async (signal) => ({
+    followers: await loadFollowers(job, signal),
+    isShared: isRunning(run) && (await hasOtherNodes(run)),
+  }));
+  const isShared = effects.plan?.isShared === true;
   const confirm = useConfirmation(asked, async () =>
     isOnlyAttempt
       ? request('POST /v1/jobs/{job}/executions/{execution}/stop', { path: { job, execution: run.id } })
@@ -151,10 +147,15 @@ function RunQuestion(asked: AskedFor<'run'>) {
           The run with the key <b>{run.key}</b>.
         </p>
       )}
-      <p>
-        {stateWords(run)} {isShared && `The run ${isOnlyAttempt ? 'continues' : 'also ends'} on its other nodes.`}{' '}
-        {followers}
-      </p>
+      <Consequences of={effects}>
+        {({ followers }) => (
+          <p>
+            {' '}
+            {stateWords(run)} {isShared && `The run ${isOnlyAttempt ? 'continues' : 'also ends'} on its other nodes.`}{' '}
+            {followers}{' '}
+          </p>
+        )}
+      </Consequences>{' '}
       {isShared && (
         <label className="choice">
           <input type="checkbox" checked={isOnlyAttempt} onChange={({ target }) => setOnlyAttempt(target.checked)} />
@@ -172,11 +173,13 @@ const CONTINUES_ELSEWHERE = 'The work runs elsewhere, and may continue. Carillon
 
 function JobQuestion(asked: AskedFor<'job'>) {
   const { job, error = null } = asked;
-  const followers = useFollowers(job);
+  const effects = usePlan(['followers', job], (signal) => loadFollowers(job, signal));
   const confirm = useConfirmation(asked, () => stopJob(job, { all: true }));
   return (
     <Confirm title={`Stop ${job}?`} label="Stop on all nodes" onClose={close} onConfirm={confirm}>
-      <p>Running attempts end, and the nodes that still wait won't start. {followers}</p>
+      <Consequences of={effects}>
+        {(followers) => <p>Running attempts end, and the nodes that still wait won't start. {followers}</p>}
+      </Consequences>
       <Problem error={error} />
     </Confirm>
   );
@@ -223,7 +226,10 @@ const loadedFollowers = 20;
 /** Describes the jobs that won't start if this run is stopped, because they only start after a successful run. */
 async function loadFollowers(name: string, signal: AbortSignal): Promise<string> {
   const load = async (job: string) => (await request('GET /v1/jobs/{job}', { path: { job }, signal })).body;
-  const names = (await load(name)).dependent_jobs ?? [];
+  // The runs of a deleted job can still be stopped.
+  const names =
+    (await load(name).catch((error) => (codeOf(error) === 'job_not_found' ? null : Promise.reject(error))))
+      ?.dependent_jobs ?? [];
   if (names.length > loadedFollowers) return "Jobs that follow its successful runs won't start.";
   const jobs = await Promise.all(names.map((job) => load(job).catch(() => null)));
   const count = jobs.filter((job) => job !== null && (job.after?.on ?? 'success') === 'success').length;

@@ -15,13 +15,16 @@ export const isLive = ({ statusText }: Member): boolean => statusText === 'alive
 /** Whether the node has failed. False if it was shut down properly and has left the cluster. */
 export const isDead = (node: Member): boolean => statusOf(node) === 'failed';
 
-type Look = 'succeeded' | 'disabled' | 'lost';
+type Look = 'succeeded' | 'paused' | 'disabled' | 'lost';
 
 const looks: Readonly<Record<string, Look>> = { alive: 'succeeded', failed: 'lost' };
 
 /** Returns the text for the state of a node, and the name of its icon and CSS class. */
-export const memberState = (node: Member, isRefusing: boolean): readonly [word: string, look: Look] =>
-  isRefusing ? ['In another cluster', 'lost'] : [titleOfStatus(statusOf(node)), looks[statusOf(node)] ?? 'disabled'];
+export function memberState(node: Member, isRefusing: boolean): readonly [word: string, look: Look] {
+  if (isRefusing) return ['In another cluster', 'lost'];
+  if (isLive(node) && node.cordon !== undefined) return ['Cordoned', 'paused'];
+  return [titleOfStatus(statusOf(node)), looks[statusOf(node)] ?? 'disabled'];
+}
 
 /** Returns the maximum number of concurrent executions on the node. Null if there is no limit. */
 export function capacityOf({ Tags }: Member): number | null {

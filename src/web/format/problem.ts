@@ -54,14 +54,19 @@ export function lostWords(
     ending,
     late_end: lateEnd,
     running_at: runningAt,
-  }: Ending & { readonly late_end?: 'success' | 'failed'; readonly running_at?: string },
+    node_removed: isRemoved,
+  }: Ending & {
+    readonly node_removed?: boolean;
+    readonly late_end?: 'success' | 'failed';
+    readonly running_at?: string;
+  },
   node: string,
 ): string {
   if (runningAt !== undefined) return `Node ${node} was unreachable. It has returned, and is still running the job`;
   if (node === '' || ending?.code === 'no_result')
     return `No result arrived in time. ${lateEnd === undefined ? 'Outcome unknown' : `The run later reported that it ${lateEnd === 'success' ? 'succeeded' : 'failed'}`}`;
   if (ending?.value.endsWith(lostWithKeeper)) return `The keeper process on ${node} died. Outcome unknown`;
-  if (lateEnd === undefined) return `Node ${node} went down. Outcome unknown`;
+  if (lateEnd === undefined) return `Node ${node} ${isRemoved ? 'was removed' : 'went down'}. Outcome unknown`;
   return `Node ${node} was unreachable. It later reported that the run ${lateEnd === 'success' ? 'succeeded' : 'failed'}`;
 }
 

@@ -1,4 +1,5 @@
-import type { WaitingExecution } from '../../../dist/api-types.d.ts';
+import type { Backfill, WaitingExecution } from '../../../dist/api-types.d.ts';
+import { describeBackfill } from '../../common/backfill-counts.ts';
 import { maxCountedHeldDueTimes } from '../api/server-limits.ts';
 import { nextAttemptWords } from './follow-up.ts';
 import { capital } from './formats.ts';
@@ -58,4 +59,9 @@ export function fateOf(row: WaitingExecution): readonly [state: StateName, words
   if (due === 1) return ['waiting', 'Runs once'];
   if (launches === 1) return ['waiting', `Runs once, ${numberOf(due)} due`];
   return ['waiting', launches === due ? `Runs ${numberOf(due)} times` : `Runs ${launches} times, ${numberOf(due)} due`];
+}
+
+export function backfillWords({ waits_until: heldUntil, ...counts }: NonNullable<Backfill['under_way']>): string {
+  if (heldUntil === undefined) return describeBackfill(counts);
+  return `${counts.finished} finished, ${counts.running + counts.left} waiting until ${timeOfDay(heldUntil)}`;
 }

@@ -11,6 +11,14 @@ export function offsetMs(atMs: number, timeZone: string): number {
   return sign === '-' ? -size : size;
 }
 
+/** Returns the UTC offset with which the server has written a time, in ms. */
+export const writtenOffsetMs = (time: string): number =>
+  Date.parse(`${time.slice(0, 19)}Z`) - Math.floor(Date.parse(time) / 1_000) * 1_000;
+
+/** Formats a time as the server has written it, in the zone of its job. The browser may have older rules for that zone. */
+export const asWritten = (time: string, options: Intl.DateTimeFormatOptions): string =>
+  dateFormat({ ...options, timeZone: 'UTC' }).format(Date.parse(time) + writtenOffsetMs(time));
+
 export const ownZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** Chromium only lists these zones by their former names, such as Asia/Calcutta, under which few people look for them. */

@@ -1,5 +1,8 @@
-import { lazy, Suspense } from 'react';
+import type { Query } from '@tanstack/react-query';
+import { useQueryClient } from '@tanstack/react-query';
+import { lazy, Suspense, useCallback, useSyncExternalStore } from 'react';
 import { Redirect, Route, Switch, useLocation } from 'wouter';
+import { ApiError, isTemporary } from '../api/client.ts';
 import { useConnection } from '../api/live.ts';
 import { Notice } from '../components/notice.tsx';
 import { ObstacleQuestion } from '../components/run-obstacles.tsx';
@@ -9,7 +12,6 @@ import { duration } from '../format/duration.ts';
 import { Jobs } from '../pages/jobs/list/jobs.tsx';
 import { Pauses } from '../pages/pauses/pauses.tsx';
 import { RerunDialog } from '../pages/reruns/dialog.tsx';
-import { RunNowQuestion } from '../pages/reruns/run-now.tsx';
 import { ErrorBoundary } from './error-boundary.tsx';
 import { OpenNotice, Session } from './session.tsx';
 import { Shortcuts } from './shortcuts.tsx';
@@ -64,12 +66,13 @@ export function App() {
         <Shortcuts />
         <StopRunDialog />
         <RerunDialog />
-        <RunNowQuestion />
+
         <ObstacleQuestion />
       </ErrorBoundary>
       <main id="main" tabIndex={-1}>
         <OpenNotice />
         <OfflineNotice />
+        <IncompleteNotice />
         <ErrorBoundary key={location}>
           <Suspense fallback={null}>
             <Switch>
@@ -94,6 +97,9 @@ export function App() {
               <Route path="/nodes/:name" component={NodePage} />
               <Route path="/crontabs" component={CrontabsPage} />
               <Route path="/settings" component={Settings} />
+              <Route path="/docs">
+                <Redirect to="/docs/README" replace />
+              </Route>
               <Route path="/docs/*" component={DocsPage} />
               <Route path="/">
                 <Redirect to="/jobs" replace />
@@ -128,5 +134,42 @@ function OfflineNotice() {
     <Notice isBad title={`No connection for ${duration(nowMs - connection.sinceMs)}.`}>
       This page is out of date. It reconnects automatically.
     </Notice>
+  );
+}
+
+/** Errors with which the server answers a question, such as whether a job exists, are up to the page. Dialogs show their own. */
+const isMissing = ({ state: { error }, queryKey }: Query): boolean =>
+  error instanceof ApiError &&
+  (isTemporary(error) || error.status === 429) &&
+  !error.code.includes('leader') &&
+  queryKey[0] !== 'plan';
+
+/** Says that something is left out because its request has failed. A page's own message hides this one. */
+function IncompleteNotice() {
+  const client = useQueryClient();
+  const cache = client.getQueryCache();
+  const failed = { type: 'active', predicate: isMissing } as const;
+  const subscribe = useCallback(
+    (changed: () => void) =>
+      cache.subscribe(({ type }) => {
+        if (type === 'updated' || type === 'removed' || type === 'observerRemoved') queueMicrotask(changed);
+      }),
+    [cache],
+  );
+  const error = useSyncExternalStore(
+    subscribe,
+    () => cache.getAll().find((query) => isMissing(query) && query.isActive())?.state.error,
+  );
+  if (useConnection().state === 'offline' || error == null) return null;
+  return (
+    <div className="incomplete">
+      <Notice
+        isBad
+        title="This page is incomplete."
+        action={{ label: 'Try again', run: () => void client.refetchQueries(failed) }}
+      >
+        {error.message}
+      </Notice>
+    </div>
   );
 }

@@ -3,8 +3,8 @@ import { useLocation } from 'wouter';
 import type { ListedJob } from '../../../dist/api-types.d.ts';
 import { jobActions } from '../api/actions.ts';
 import { request } from '../api/client.ts';
-import { allows } from '../api/job-actions.ts';
-import { type Role, refusalOf, useWho } from '../api/session.ts';
+import type { Route } from '../api/offers.ts';
+import { allows, useAllowedRoutes } from '../api/offers.ts';
 import type { IconName } from '../components/icon.tsx';
 import { runAfterAsking } from '../components/run-obstacles.tsx';
 import { askToStop, askToStopJob } from '../components/stop-run.tsx';
@@ -17,7 +17,6 @@ import { isInternal, titleOf } from '../pages/docs/sections.ts';
 import { useFoundSections } from '../pages/docs/use-sections.ts';
 import { openPauseDialog } from '../pages/pauses/pause-selection.ts';
 import { hasPage, problemPath, stateOfCause } from '../pages/problems/words.ts';
-import { runOrAsk } from '../pages/reruns/run-now.tsx';
 import { dialog } from '../pages/reruns/start.ts';
 import { switchTheme } from './theme.ts';
 
@@ -27,7 +26,8 @@ export interface Command {
   readonly icon: IconName | { readonly state: StateName };
   readonly run: () => unknown;
   /** The role that the command requires. Undefined if everyone may use it. */
-  readonly needs?: Role;
+  /** The route that the user must be allowed to use. */
+  readonly needs?: Route;
   /** Further words by which the command is found. */
   readonly also?: string;
   /** Only needed if several commands can have the same words. */
@@ -52,7 +52,7 @@ interface Findings {
 export function useCommands(search: string): Findings {
   const [, navigate] = useLocation();
   const go: Go = (path) => () => navigate(path);
-  const who = useWho();
+  const allowed = useAllowedRoutes();
   const jobs = useJobCommands(search, go);
   const run = useRunCommand(search, go);
   const things = useThings(search !== '', go);
@@ -65,7 +65,7 @@ export function useCommands(search: string): Findings {
     commands.filter(
       ({ words: own, also = '', needs }) =>
         words.every((word) => `${own} ${also}`.toLowerCase().includes(word)) &&
-        (needs === undefined || refusalOf(who, needs) === null),
+        (needs === undefined || allowed?.includes(needs)),
     );
   const found = things.lists.flatMap((list) => matching(list).slice(0, shownOthers));
   return {
@@ -93,7 +93,7 @@ function pagesOf(go: Go): readonly Command[] {
     page('Schedule', 'schedule', '/schedule'),
     page('Move jobs', 'schedule', '/schedule?plan=true', { kind: 'Action' }),
     page('Nodes', 'nodes', '/nodes', { also: 'servers agents drain cordon' }),
-    page('Crontabs', 'nodes', '/crontabs', { needs: 'admin', also: 'import' }),
+    page('Crontabs', 'nodes', '/crontabs', { needs: 'GET /v1/crontabs', also: 'import' }),
     page('Settings', 'settings', '/settings'),
     setting('Secrets', { also: 'new create password' }),
     setting('Variables'),
@@ -103,12 +103,18 @@ function pagesOf(go: Go): readonly Command[] {
       kind: 'Settings',
       also: 'notifications channels email webhooks slack summaries',
     }),
-    setting('Tokens', { needs: 'admin' }),
-    setting('Backups', { needs: 'admin', also: 'restore' }),
+    setting('Tokens', { needs: 'GET /v1/tokens' }),
+    setting('Backups', { needs: 'POST /v1/restore', also: 'restore' }),
     page('Help', 'help', '/docs/README'),
-    page('New job', 'plus', '/new', { kind: 'Action', needs: 'operator', also: 'create add' }),
-    page('Import a crontab', 'plus', '/import', { kind: 'Action', needs: 'operator' }),
-    { words: 'Pause schedules…', kind: 'Action', icon: 'paused', run: openPauseDialog, needs: 'operator' },
+    page('New job', 'plus', '/new', { kind: 'Action', needs: 'POST /v1/jobs', also: 'create add' }),
+    page('Import a crontab', 'plus', '/import', { kind: 'Action', needs: 'POST /v1/jobs' }),
+    {
+      words: 'Pause schedules…',
+      kind: 'Action',
+      icon: 'paused',
+      run: openPauseDialog,
+      needs: 'POST /v1/schedule-pauses',
+    },
     { words: 'Light or dark theme', kind: 'Action', icon: 'theme', run: switchTheme },
   ];
 }
@@ -118,7 +124,7 @@ const briefly = { gcTime: 5_000, staleTime: 5_000 } as const;
 /** Finds jobs, and the actions on the best one. `others`: jobs that only have the text in another field than their name. */
 function useJobCommands(text: string, go: Go): Findings & { readonly others: readonly Command[] } {
   const client = useQueryClient();
-  const who = useWho();
+
   const [, verb, search = text] = /^(run|rerun|stop|enable|disable|why|edit)\s+(.+)$/.exec(text.toLowerCase()) ?? [];
   const { data, isPlaceholderData, isPending } = useQuery({
     queryKey: ['palette', search],
@@ -148,9 +154,7 @@ function useJobCommands(text: string, go: Go): Findings & { readonly others: rea
   if (first === undefined || named === 0) return { commands: [], others, isOld };
   const renew = (): void => void client.invalidateQueries().catch(() => undefined);
   const actions = actionsOn(first, renew, go).filter(
-    ({ needs, words }) =>
-      (needs === undefined || refusalOf(who, needs, first.name) === null) &&
-      (verb === undefined || words.toLowerCase().startsWith(`${verb} `)),
+    ({ words }) => verb === undefined || words.toLowerCase().startsWith(`${verb} `),
   );
   // Enter selects the first result, so it only changes a job whose whole name the user has typed.
   const isMeant = verb !== undefined && first.name === search;
@@ -160,31 +164,28 @@ function useJobCommands(text: string, go: Go): Findings & { readonly others: rea
 
 function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[] {
   const { name, disabled, not_repeated: unrepeated, runs: [latest] = [] } = job;
-  const action = (words: string, icon: IconName, run: () => unknown, needs?: Role): Command => ({
+  const action = (words: string, icon: IconName, run: () => unknown): Command => ({
     words,
     kind: 'Action',
     icon,
     run,
-    ...(needs && { needs }),
   });
   const rerun = (): void => dialog.ask({ selector: { names: [name] } });
   const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
   return [
-    allows(job, 'run') &&
-      action(`Run ${name} now`, 'run', async () => runOrAsk(job, () => runAfterAsking(name).then(renew)), 'runner'),
+    allows(job, 'run') && action(`Run ${name} now`, 'run', () => runAfterAsking(name).then(renew)),
     allows(job, 'rerun') &&
       unrepeated !== undefined &&
-      action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),
-    latest?.state === 'running' &&
-      action(
-        `Stop ${name}…`,
-        'stopped',
-        () => (job.per_node ? askToStopJob(name) : askToStop({ job_name: name, ...latest })),
-        'runner',
+      action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun),
+    allows(job, 'stop') &&
+      latest?.state === 'running' &&
+      action(`Stop ${name}…`, 'stopped', () =>
+        job.per_node ? askToStopJob(name) : askToStop({ job_name: name, ...latest }),
       ),
-    action(`${disabled ? 'Enable' : 'Disable'} ${name}`, disabled ? 'enable' : 'disabled', toggle, 'operator'),
+    allows(job, disabled ? 'enable' : 'disable') &&
+      action(`${disabled ? 'Enable' : 'Disable'} ${name}`, disabled ? 'enable' : 'disabled', toggle),
     action(`Why did ${name} run, or not?`, 'clock', go(whyPath(name))),
-    action(`Edit ${name}`, 'more', go(`${jobPath(name)}/edit`), 'operator'),
+    allows(job, 'edit') && action(`Edit ${name}`, 'more', go(`${jobPath(name)}/edit`)),
   ].filter((one) => one !== false);
 }
 

@@ -2,9 +2,10 @@ import { useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import type { Role } from '../../api/session.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 import { Section } from '../settings/section.tsx';
+import type { Role } from './tokens.tsx';
 import { roles } from './tokens.tsx';
 
 type LoginGroup = Operations['GET /v1/login/groups']['answer'][number];
@@ -32,7 +33,7 @@ export function LoginGroups() {
     renew();
     return null;
   };
-  const rows = groups.map((each, at) => {
+  const rows = groups.map((each, at): Row => {
     const { group, role, jobs = '' } = each;
     const name = group === EVERYONE ? 'Everyone' : group;
     return {
@@ -40,9 +41,10 @@ export function LoginGroups() {
       name,
       cells: [roles[role], jobs === '' ? 'All' : `Names that begin with ${jobs}`],
       actions: [
-        { verb: 'Edit', run: () => setChosen(each) },
+        { verb: 'Edit', route: 'PUT /v1/login/groups', run: () => setChosen(each) },
         {
           verb: 'Remove',
+          route: 'PUT /v1/login/groups',
           question: 'People in this group immediately lose these permissions.',
           run: () => change(each, null),
         },
@@ -62,7 +64,7 @@ export function LoginGroups() {
         error={error?.message ?? null}
         isLoading={answer === undefined}
         none={['No login groups yet', 'Until you add a group, people can only log in with a token.']}
-        add={{ label: 'New login group', run: () => setChosen('new') }}
+        add={{ route: 'PUT /v1/login/groups', label: 'New login group', run: () => setChosen('new') }}
       />
       {chosen !== null && (
         <FormDialog

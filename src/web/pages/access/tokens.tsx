@@ -1,12 +1,16 @@
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { type Role, useKeptLogin, useWho } from '../../api/session.ts';
+import type { Who } from '../../api/session.ts';
+import { useKeptLogin, useWho } from '../../api/session.ts';
 import { Icon } from '../../components/icon.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { fieldTime } from '../../format/time-of-day.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 import { Section } from '../settings/section.tsx';
+
+export type Role = NonNullable<Who['role']>;
 
 export const roles: Readonly<Record<Role, string>> = {
   viewer: 'View',
@@ -32,21 +36,24 @@ export function Tokens() {
     renew();
     return { secret: made.token };
   };
-  const rows = (answer?.body ?? []).map(({ name, role, jobs, expires_at: ends }) => ({
-    name,
-    cells: [
-      roles[role],
-      jobs === '' ? 'All' : `Names that begin with ${jobs}`,
-      ends === null ? 'Never' : <Expiry key="ends" at={ends} />,
-    ],
-    actions: [
-      name !== who?.name && {
-        verb: 'Revoke',
-        question: 'All servers will reject this token.',
-        run: () => request('DELETE /v1/tokens/{token}', { path: { token: name } }).then(renew),
-      },
-    ],
-  }));
+  const rows = (answer?.body ?? []).map(
+    ({ name, role, jobs, expires_at: ends }): Row => ({
+      name,
+      cells: [
+        roles[role],
+        jobs === '' ? 'All' : `Names that begin with ${jobs}`,
+        ends === null ? 'Never' : <Expiry key="ends" at={ends} />,
+      ],
+      actions: [
+        name !== who?.name && {
+          verb: 'Revoke',
+          route: 'DELETE /v1/tokens/{token}',
+          question: 'All servers will reject this token.',
+          run: () => request('DELETE /v1/tokens/{token}', { path: { token: name } }).then(renew),
+        },
+      ],
+    }),
+  );
   return (
     <>
       <Section
@@ -58,7 +65,7 @@ export function Tokens() {
         error={error?.message ?? null}
         isLoading={answer === undefined}
         none={['No tokens yet', 'Give each person or program its own token, with only the permissions it needs.']}
-        add={{ label: 'New token', run: () => setAdding(true) }}
+        add={{ label: 'New token', route: 'POST /v1/tokens', run: () => setAdding(true) }}
       />
       {isAdding && (
         <FormDialog

@@ -1,7 +1,8 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { addressOf } from '../../api/client.ts';
-import { useKeptLogin, useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
+import { useKeptLogin } from '../../api/session.ts';
 import { DocLink } from '../../components/doc-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
@@ -19,7 +20,7 @@ const keyWords = 'Secrets, channels and outbound agents can only be restored wit
 
 /** Creates and restores backups. */
 export function Backups() {
-  const refusal = useRefusal('admin');
+  const mayRestore = useMay('POST /v1/restore');
   const [file, setFile] = useState(chosenBackup.file);
   const close = (): void => {
     chosenBackup.file = null;
@@ -28,9 +29,8 @@ export function Backups() {
   return (
     <Part id="backups" title="Backups" about="A backup and its key are enough to start again." action={null}>
       <TakeOverNotice />
-      {refusal !== null ? (
-        <p className="card nothing quiet">Only admins can create and restore backups</p>
-      ) : (
+      {mayRestore === false && <p className="card nothing quiet">Only admins can create and restore backups</p>}
+      {mayRestore && (
         <div className="card flush">
           <Setting name="Back up" about="All jobs with their results and output, the settings and the audit log.">
             <a className="button" href={addressOf('GET /v1/backup')} download>

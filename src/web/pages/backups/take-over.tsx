@@ -1,5 +1,5 @@
 import { request } from '../../api/client.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { useRefusingNodes } from '../../api/targets.ts';
 import { Notice } from '../../components/notice.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
@@ -31,7 +31,7 @@ export async function takeOver({ id, agents }: FormerCluster): Promise<void> {
 /** Names the hosts that run no jobs, because they belong to another cluster. */
 export function TakeOverNotice() {
   const { nodes, renew } = useRefusingNodes();
-  const isAdmin = useRefusal('admin') === null;
+  const isAdmin = useMay('POST /v1/clusters/{cluster}/take-over');
   const { attempt, error, isBusy } = useAttempt();
   const [first] = nodes;
   if (first === undefined) return null;

@@ -5,29 +5,46 @@ import { useLiveQuery } from '../../api/live.ts';
 import { State } from '../../components/state.tsx';
 import { capital, countText, dateFormat } from '../../format/formats.ts';
 import { isFarOff } from '../../format/time-of-day.ts';
-import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
+import { UnlessUsed } from '../settings/deletion.tsx';
 import { FormDialog } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 import { Section } from '../settings/section.tsx';
 import { CalendarDays, daysIn } from './calendar-days.tsx';
 
 const shownDays = 3;
 
+async function loadUsers(name: string): Promise<string | null> {
+  const calendar = (await request('GET /v1/calendars')).body.find((one) => one.name === name);
+  return calendar?.jobs ? countText(calendar.jobs, 'job') : null;
+}
+
 /** Manages calendars: lists of days that jobs can skip, or to which they can be restricted. */
 export function Calendars() {
-  const { answer, error, renew } = useLiveQuery('GET /v1/calendars', {}, { concerns: ({ topic }) => topic === 'job' });
-  const [chosen, setChosen] = useState<Pick<Calendar, 'name' | 'days'> | null>(null);
-  const rows = (answer?.body ?? []).map(({ name, days, jobs }) => ({
-    name,
-    cells: [<NextDays key="days" days={days} />, countText(jobs, 'job')],
-    actions: [
-      { verb: 'Edit', run: () => setChosen({ name, days }) },
-      jobs === 0 && {
-        verb: 'Delete',
-        question: 'No job uses this calendar.',
-        run: () => request('DELETE /v1/calendars/{calendar}', { path: { calendar: name } }).then(renew),
-      },
-    ],
-  }));
+  const { answer, error, renew } = useLiveQuery(
+    'GET /v1/calendars',
+    { versions: true },
+    { concerns: ({ topic }) => topic === 'job' },
+  );
+  const [chosen, setChosen] = useState<Pick<Calendar, 'name' | 'days' | 'version'> | null>(null);
+  const rows = (answer?.body ?? []).map(
+    ({ name, days, jobs, version = '' }): Row => ({
+      name,
+      cells: [<NextDays key="days" days={days} />, countText(jobs, 'job')],
+      actions: [
+        { verb: 'Edit', route: 'PUT /v1/calendars/{calendar}', run: () => setChosen({ name, days, version }) },
+        {
+          verb: 'Delete',
+          route: 'DELETE /v1/calendars/{calendar}',
+          question: (
+            <UnlessUsed name={name} loadUsers={() => loadUsers(name)}>
+              No job uses this calendar.
+            </UnlessUsed>
+          ),
+          run: () => request('DELETE /v1/calendars/{calendar}', { path: { calendar: name } }).then(renew),
+        },
+      ],
+    }),
+  );
   return (
     <>
       <Section
@@ -39,7 +56,11 @@ export function Calendars() {
         error={error?.message ?? null}
         isLoading={answer === undefined}
         none={['No calendars yet', 'List holidays or closing days once, and let schedules skip them.']}
-        add={{ label: 'New calendar', run: () => setChosen({ name: '', days: {} }) }}
+        add={{
+          label: 'New calendar',
+          route: 'PUT /v1/calendars/{calendar}',
+          run: () => setChosen({ name: '', days: {} }),
+        }}
       />
       {chosen !== null && (
         <FormDialog
@@ -60,10 +81,9 @@ export function Calendars() {
             },
           ]}
           submit={async ({ calendar = '', days = '' }) => {
-            if (chosen.name === '') await refuseExisting('calendar', calendar);
-            else await refuseChanged('calendar', chosen);
             const { body } = await request('PUT /v1/calendars/{calendar}', {
               path: { calendar },
+              query: { version: chosen.version ?? 'none' },
               body: { days: daysIn(days) },
             });
             renew();

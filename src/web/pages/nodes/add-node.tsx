@@ -2,7 +2,7 @@ import { type FormEvent, useState } from 'react';
 import type { Member } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { DocLink } from '../../components/doc-link.tsx';
@@ -26,7 +26,7 @@ interface Invitation {
 /** Creates the command that adds a host as an outbound agent, and shows when the host has arrived. */
 export function AddNode({ servers }: Props) {
   const [invitation, setInvitation] = useState<Invitation | null>(null);
-  const mayAdd = useRefusal('admin') === null;
+  const mayAdd = useMay('POST /v1/registration-tokens');
   const { answer } = useLiveQuery(
     'GET /v1/nodes',
     { with: invitation?.name ?? '', _end: 0 },
@@ -42,7 +42,7 @@ export function AddNode({ servers }: Props) {
         The host connects to the servers and needs no open port. It only runs jobs that select it by its name or by one
         of its tags. See <DocLink page="guide/add-a-host">Add a host</DocLink>.
       </p>
-      {!mayAdd && <p className="quiet">Only admins can add hosts.</p>}
+      {mayAdd === false && <p className="quiet">Only admins can add hosts.</p>}
       {mayAdd && invitation === null && <HostForm onCreated={setInvitation} />}
       {invitation !== null && <Arrival {...invitation} node={node} onNext={() => setInvitation(null)} />}
       <details>
@@ -76,7 +76,7 @@ function HostForm({ onCreated }: { readonly onCreated: (invitation: Invitation) 
           <label htmlFor="host-tags">Tags (optional)</label>
           <input id="host-tags" className="input" name="tags" placeholder="kind=web, zone=a" autoComplete="off" />
         </div>
-        <ActionButton needs="admin" className="button main" type="submit" disabled={isBusy}>
+        <ActionButton route="POST /v1/registration-tokens" className="button main" type="submit" disabled={isBusy}>
           Create command
         </ActionButton>
       </div>

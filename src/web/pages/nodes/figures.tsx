@@ -9,7 +9,8 @@ type Totals = NodeList['totals'];
 interface Props {
   readonly servers: readonly Member[];
   readonly totals: Totals;
-  readonly leader: string | null;
+  /** Null if there is none, and undefined if that isn't known. */
+  readonly leader: string | null | undefined;
   readonly log: Servers | undefined;
 }
 
@@ -18,9 +19,13 @@ export function Figures({ servers, totals, leader, log }: Props) {
   const { running, waiting } = totals;
   const agents = totals.agents - totals.left;
   const figures: readonly (readonly [label: string, value: string, note: ReactNode])[] = [
-    ['Servers', upWords(servers.filter(isLive).length, servers.length), toleranceIn(servers, log)],
+    [
+      'Servers',
+      upWords(servers.filter(isLive).length, servers.length),
+      log === undefined && leader !== null ? '' : toleranceIn(servers, log),
+    ],
     ['Agents', agents === 0 ? 'None' : upWords(totals.up, agents), <AgentNote key="note" totals={totals} />],
-    ['Leader', leader ?? 'None', leader === null ? 'No jobs start' : termWords(log)],
+    ['Leader', leader === null ? 'None' : (leader ?? '–'), leader === null ? 'No jobs start' : termWords(log)],
     [
       'Running now',
       countText(running, 'run'),

@@ -1,132 +1,145 @@
-import { useQuery } from '@tanstack/react-query';
 import { useLocation } from 'wouter';
-import type { Member } from '../../../../dist/api-types.d.ts';
-import { request } from '../../api/client.ts';
+import type { ListedNode, Operations } from '../../../../dist/api-types.d.ts';
+import { codeOf, request } from '../../api/client.ts';
+import { usePlan } from '../../api/plans.ts';
+import { Consequences } from '../../components/confirm.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { countText, locale } from '../../format/formats.ts';
-import { isLive, isOutbound, isServer, statusOf } from '../../format/member.ts';
 import { type RowAction, RowActions } from '../settings/row-actions.tsx';
 
+type NodeAction = ListedNode['actions'][number];
+
 interface Props {
-  readonly node: Member;
-  /** Whether this is the only server that is online. */
-  readonly isLastServer: boolean;
-  /** Whether the node counts towards the majority of servers. */
-  readonly isVoter: boolean;
+  readonly node: string;
+  /** Those that the server offers. */
+  readonly actions: readonly NodeAction[];
   /** Called after the node was changed. */
   readonly onDone: () => void;
   /** On the page of the node, cordoning has its own place, and all other actions are in the menu. */
   readonly isMenuOnly?: boolean;
 }
 
-export function NodeActions(props: Props) {
-  const { node, isMenuOnly = false } = props;
+export const isCordoning = (action: NodeAction): boolean => action === 'cordon' || action === 'uncordon';
+
+export function NodeActions({ node, actions, onDone, isMenuOnly = false }: Props) {
   const [, navigate] = useLocation();
-  const schedule = `/schedule?node=${encodeURIComponent(node.Name)}&frequent=true`;
-  const actions = [
-    isLive(node) && !isMenuOnly && cordoning(node, props.onDone),
-    ...departures(props),
-    { verb: 'View its schedule', needs: 'viewer', run: () => navigate(schedule) } as const,
-  ];
-  return <RowActions name={node.Name} actions={actions} isMenuOnly={isMenuOnly} />;
-}
-
-/** Lets the node start no new runs, or start them again. It needs no confirmation, because another click undoes it. */
-export function cordoning({ Name: node, cordon }: Member, onDone: () => void): RowAction {
-  const path = { node };
-  if (cordon !== undefined) {
-    const run = () => request('DELETE /v1/members/{node}/cordon', { path }).then(onDone);
-    return { verb: 'Uncordon', needs: 'operator', isExpected: true, run };
-  }
-  const run = () => request('POST /v1/members/{node}/cordon', { path }).then(onDone);
-  return {
-    verb: 'Cordon',
-    needs: 'operator',
-    hint: 'A cordoned node starts no new runs. Its active runs continue.',
-    run,
-  };
-}
-
-/** The actions with which a node leaves the cluster, or stays after all. */
-function departures({ node, isLastServer, isVoter, onDone }: Props): readonly (RowAction | false)[] {
-  const path = { node: node.Name };
-  const revoke: RowAction = {
-    verb: 'Remove',
-    isExpected: true,
-    run: () => request('DELETE /v1/members/{node}', { path }).then(onDone),
-    question: (
-      <>
-        <p>
-          The host is disconnected at once, stops its active runs, and its key is revoked. Long outputs that it has kept
-          can no longer be downloaded in full. To use it again, add it with a new token.
-        </p>
-        <LostJobs node={node.Name} />
-      </>
-    ),
-  };
-  if (isLive(node)) {
-    const run = () => request('POST /v1/members/{node}/drain', { path }).then(onDone);
-    const question = <DrainQuestion node={node.Name} isLastServer={isLastServer} />;
-    return [{ verb: 'Drain', run, question }, isOutbound(node) && revoke];
-  }
-  if (statusOf(node) === 'restarting') return [];
-  if (node.statusText === 'leaving' && !isServer(node)) {
-    const run = () => request('DELETE /v1/members/{node}/drain', { path }).then(onDone);
-    return [{ verb: 'Stop draining', isExpected: true, run }];
-  }
-  if (isOutbound(node)) return [revoke];
-  if (!isVoter || node.statusText === 'leaving') return [];
-  const run = () => request('DELETE /v1/servers/{server}', { path: { server: node.Name } }).then(onDone);
-  const question =
-    "The server no longer counts towards the majority. Do this only if it won't come back. If it does, it joins the cluster again.";
-  return [{ verb: 'Remove', isExpected: true, run, question }];
-}
-
-function DrainQuestion({ node, isLastServer }: { readonly node: string; readonly isLastServer: boolean }) {
-  if (isLastServer) {
-    return (
-      <p>
-        This is the last server. When it has stopped, no jobs start, nothing can be changed and this page is
-        unavailable, until you start the server again on its machine.
-      </p>
-    );
-  }
+  const schedule = `/schedule?node=${encodeURIComponent(node)}&frequent=true`;
+  const view = { verb: 'View its schedule', route: undefined, isMinor: true, run: () => navigate(schedule) };
+  const shown = actions.filter((action) => !isMenuOnly || !isCordoning(action));
   return (
-    <>
-      <p>
-        The node starts no new runs. When its active runs have finished, it leaves the cluster and stops. To use it
-        again, start it on its machine.
-      </p>
-      <LostJobs node={node} />
-    </>
+    <RowActions
+      name={node}
+      actions={[...shown.map((action) => rowActionOf(action, node, onDone)), view]}
+      isMenuOnly={isMenuOnly}
+    />
   );
 }
 
-/** Maximum number of affected jobs that are named when the user is asked to confirm draining a node. */
-const shownLostJobs = 5;
-
-/** Returns the jobs that only this node can run. Null if there are none, or if they aren't known yet. */
-export function useLostJobs(
-  node: string,
-): { readonly total: number; readonly title: string; readonly names: string } | null {
-  const { data } = useQuery({
-    queryKey: ['lost jobs', node],
-    queryFn: async ({ signal }) => (await request('GET /v1/members/{node}/drain', { path: { node }, signal })).body,
-    gcTime: 0,
+export function rowActionOf(action: NodeAction, node: string, onDone: () => void): RowAction {
+  const path = { node };
+  const remove = () => request('DELETE /v1/members/{node}', { path });
+  const removal = (words: string) => ({
+    verb: 'Remove',
+    isExpected: true,
+    question: <LostJobs node={node}>{words}</LostJobs>,
   });
-  if (data === undefined || data.total === 0) return null;
-  const { total, jobs } = data;
-  const shown = jobs.slice(0, shownLostJobs);
-  const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString(locale)} more` : '';
-  return {
-    total,
-    title: `${countText(total, 'job')} can't run on any other node:`,
-    names: shown.join(', ') + more,
+  const all: Readonly<Record<NodeAction, Omit<RowAction, 'route'>>> = {
+    // It needs no confirmation, because another click undoes it.
+    cordon: {
+      verb: 'Cordon',
+      hint: 'A cordoned node starts no new runs. Its active runs continue.',
+      run: () => request('POST /v1/members/{node}/cordon', { path }),
+    },
+    uncordon: { verb: 'Uncordon', isExpected: true, run: () => request('DELETE /v1/members/{node}/cordon', { path }) },
+    drain: {
+      verb: 'Drain',
+      question: <DrainQuestion node={node} />,
+      run: () => request('POST /v1/members/{node}/drain', { path }),
+    },
+    stop_draining: {
+      verb: 'Stop draining',
+      isExpected: true,
+      run: () => request('DELETE /v1/members/{node}/drain', { path }),
+    },
+    revoke: {
+      ...removal(
+        'The host is disconnected at once, stops its active runs, and its key is revoked. Long outputs that it has kept can no longer be downloaded in full. To use it again, add it with a new token.',
+      ),
+      run: remove,
+    },
+    remove: {
+      ...removal(
+        "The node no longer owes its part of any run. Do this only if it won't come back. If it does, it joins the cluster again.",
+      ),
+      run: remove,
+    },
+    remove_server: {
+      ...removal(
+        "The server no longer counts towards the majority. Do this only if it won't come back. If it does, it joins the cluster again.",
+      ),
+      run: () =>
+        request('DELETE /v1/servers/{server}', { path: { server: node } })
+          .catch(unlessWithoutVote)
+          .then(remove),
+    },
   };
+  const { run, ...others } = all[action];
+  return { ...others, route: undefined, run: () => Promise.resolve(run()).then(onDone) };
 }
 
-/** Warns about jobs that only this node can run. */
-function LostJobs({ node }: { readonly node: string }) {
-  const lost = useLostJobs(node);
-  return lost === null ? null : <Notice title={lost.title}>{lost.names}</Notice>;
+function unlessWithoutVote(error: unknown): void {
+  if (codeOf(error) !== 'server_not_found') throw error;
+}
+
+function DrainQuestion({ node }: { readonly node: string }) {
+  const lost = useDrainPlan(node);
+  if (lost.plan?.is_last_server !== true)
+    return (
+      <LostJobs node={node}>
+        The node starts no new runs. When its active runs have finished, it leaves the cluster and stops. To use it
+        again, start it on its machine.
+      </LostJobs>
+    );
+  return (
+    <Consequences of={lost}>
+      {() => (
+        <p>
+          This is the last server. When it has stopped, no jobs start, nothing can be changed and this page is
+          unavailable, until you start the server again on its machine.
+        </p>
+      )}
+    </Consequences>
+  );
+}
+
+/** Maximum number of affected jobs that are named. */
+const shownLostJobs = 5;
+
+/** Names the jobs that only one node can run. Null if there are none. */
+export function describeLostJobs({ total, jobs }: Operations['GET /v1/members/{node}/drain']['answer']) {
+  if (total === 0) return null;
+  const shown = jobs.slice(0, shownLostJobs);
+  const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString(locale)} more` : '';
+  return { total, title: `${countText(total, 'job')} can't run on any other node:`, names: shown.join(', ') + more };
+}
+
+const useDrainPlan = (node: string) =>
+  usePlan(
+    ['drain', node],
+    async (signal) => (await request('GET /v1/members/{node}/drain', { path: { node }, signal })).body,
+  );
+
+/** Says what an action does, and warns about jobs that only this node can run. */
+function LostJobs({ node, children }: { readonly node: string; readonly children: string }) {
+  return (
+    <>
+      <p>{children}</p>
+      <Consequences of={useDrainPlan(node)}>
+        {(plan) => {
+          const lost = describeLostJobs(plan);
+          return lost && <Notice title={lost.title}>{lost.names}</Notice>;
+        }}
+      </Consequences>
+    </>
+  );
 }

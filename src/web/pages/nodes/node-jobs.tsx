@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { Offered } from '../../components/action-button.tsx';
 import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
@@ -128,12 +129,14 @@ function Rerun({ job, work }: RowProps) {
   if (runs.length === 0) return null;
   const areAllListed = listed.length === listed[0]?.total_of_job;
   return (
-    <RerunButton asked={areAllListed ? { runs } : wholeJob} job={job} className="button">
-      <span>
-        Rerun<span className="only-reader"> {job}</span>
-        {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
-      </span>
-    </RerunButton>
+    <Offered job={job} action="rerun">
+      <RerunButton asked={areAllListed ? { runs } : wholeJob} className="button">
+        <span>
+          Rerun<span className="only-reader"> {job}</span>
+          {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
+        </span>
+      </RerunButton>
+    </Offered>
   );
 }
 

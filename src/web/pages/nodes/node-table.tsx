@@ -1,7 +1,8 @@
 import type { ReactNode } from 'react';
 import { Link, useSearchParams } from 'wouter';
-import type { Load, Member, Servers } from '../../../../dist/api-types.d.ts';
+import type { ListedNode, Load, Member, Servers } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { useMay } from '../../api/offers.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Progress } from '../../components/progress.tsx';
 import { State } from '../../components/state.tsx';
@@ -24,16 +25,19 @@ import {
 } from '../../format/member.ts';
 import { noLossWords } from '../../format/outage.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { NodeActions, useLostJobs } from './node-actions.tsx';
+import { describeLostJobs, NodeActions } from './node-actions.tsx';
 
 /** What all rows need to know about the cluster. */
 export interface Cluster {
-  /** Name of the leader. Null if there is none. */
-  readonly leader: string | null;
+  /** Name of the leader. Null if there is none, and undefined if that isn't known. */ readonly leader:
+    | string
+    | null
+    | undefined;
+  readonly actions: ReadonlyMap<string, ListedNode['actions']>;
   readonly loads: ReadonlyMap<string, Load>;
   /** The replication state of the servers, as known by the leader. Null if it isn't known yet. */
   readonly log: Servers | null;
-  readonly liveServers: number;
+
   /** The nodes that belong to another cluster. */
   readonly refusing: ReadonlySet<string>;
   readonly newestVersion: string;
@@ -101,7 +105,7 @@ export const NodeGroup = ({ title, note, nodes, cluster, before, after }: GroupP
 
 /** The row of a node, followed by rows with its problems and, if it is selected, its details. */
 function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: Cluster }) {
-  const { leader, loads, log, liveServers, newestVersion, onDone } = cluster;
+  const { leader, loads, log, newestVersion, onDone } = cluster;
   const [parameters, setParameters] = useSearchParams();
   const isSelected = parameters.get('node') === node.Name;
   const toggle = (): void => setParameters((before) => withParameters(before, { node: isSelected ? '' : node.Name }));
@@ -143,12 +147,7 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
           <Version version={node.Tags.version ?? ''} newest={newestVersion} />
         </td>
         <td className="act">
-          <NodeActions
-            node={node}
-            isLastServer={isServer(node) && liveServers === 1}
-            isVoter={log?.servers.some((server) => server.node_name === node.Name) === true}
-            onDone={onDone}
-          />
+          <NodeActions node={node.Name} actions={cluster.actions.get(node.Name) ?? []} onDone={onDone} />
         </td>
       </tr>
       {isDead(node) && <DeadNode name={node.Name} since={load?.status_since ?? null} columns={columns} />}
@@ -161,6 +160,21 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
       {isSelected && <NodeRuns name={node.Name} columns={columns} />}
     </>
   );
+}
+
+/** Returns the jobs that only this node can run. Null if there are none, or if they aren't known yet. */
+function useLostJobs(node: string) {
+  const { answer } = useLiveQuery(
+    'GET /v1/members/{node}/drain',
+    {},
+    {
+      path: { node },
+      concerns: ({ topic }) => topic === 'job' || topic === 'member',
+      restMs: 10_000,
+      isOff: !useMay('GET /v1/members/{node}/drain'),
+    },
+  );
+  return answer === undefined ? null : describeLostJobs(answer.body);
 }
 
 function SoleJobs({ node }: { readonly node: string }) {
@@ -209,7 +223,7 @@ interface NodeStateProps {
 
 function NodeState({ node, load, isRefusing }: NodeStateProps) {
   const [word, look] = memberState(node, isRefusing);
-  const startedAt = isLive(node) ? load?.started_at : null;
+  const startedAt = isLive(node) && node.cordon === undefined ? load?.started_at : null;
   const downSince = isDead(node) ? load?.status_since : null;
   return (
     <>

@@ -10,9 +10,9 @@ import { Nothing } from '../../components/nothing.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
-import { isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
+import { isServer, memberState, tagsOf } from '../../format/member.ts';
 import { RowActions } from '../settings/row-actions.tsx';
-import { cordoning, NodeActions } from './node-actions.tsx';
+import { isCordoning, NodeActions, rowActionOf } from './node-actions.tsx';
 import { NodeJobs } from './node-jobs.tsx';
 
 /** Answers whether the host of a node can be rebooted now, and how its jobs do there. */
@@ -25,9 +25,13 @@ export default function NodePage() {
     { q: search.trim() },
     { path: { node }, concerns: () => true, restMs: 5_000 },
   );
-  const members = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
-  const all = members.answer?.body ?? [];
-  const member = all.find(({ Name }) => Name === node);
+  const members = useLiveQuery(
+    'GET /v1/nodes',
+    { with: node, _end: 0 },
+    { concerns: ({ topic }) => topic === 'member' },
+  );
+  const { servers = [], agents = [] } = members.answer?.body ?? {};
+  const { member, actions = [] } = [...servers, ...agents].find((one) => one.member.Name === node) ?? {};
   const isUnknown = error?.code === 'node_not_found';
   const work = isUnknown ? undefined : answer?.body;
   const renewAll = (): void => {
@@ -43,15 +47,7 @@ export default function NodePage() {
           {member && <MemberState member={member} />}
         </h1>
         <span className="push" />
-        {member && (
-          <NodeActions
-            node={member}
-            isLastServer={isServer(member) && all.filter(isServer).filter(isLive).length === 1}
-            isVoter={false}
-            onDone={renewAll}
-            isMenuOnly
-          />
-        )}
+        {member && <NodeActions node={node} actions={actions} onDone={renewAll} isMenuOnly />}
       </div>
       {member && <Vitals member={member} />}
       {isUnknown && (
@@ -75,9 +71,12 @@ export default function NodePage() {
               <h2>{work.answer[0]}</h2>
               <p className="quiet">{work.answer.slice(1).join(' ')}</p>
             </div>
-            {member && isLive(member) && (
-              <RowActions name={node} actions={[{ ...cordoning(member, renewAll), isExpected: true }]} />
-            )}
+            <RowActions
+              name={node}
+              actions={actions
+                .filter(isCordoning)
+                .map((action) => ({ ...rowActionOf(action, node, renewAll), isExpected: true }))}
+            />
           </section>
           <NodeJobs work={work} search={search} onSearch={setSearch} />
         </>

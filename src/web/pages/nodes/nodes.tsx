@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react';
 import { useSearchParams } from 'wouter';
 import type { ListedNode, NodeList } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { useRefusingNodes } from '../../api/targets.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
@@ -26,7 +26,7 @@ const listedIn = (list: NodeList | undefined): readonly ListedNode[] =>
  */
 export default function NodesPage() {
   useTitle('Nodes');
-  const mayOperate = useRefusal('operator', '') === null;
+  const mayOperate = useMay('GET /v1/members/{node}/drain') === true;
   const [isAdding, setAdding] = useState(false);
   const [selection, setSelection] = useAgentSelection();
   const [parameters] = useSearchParams();
@@ -57,7 +57,7 @@ export default function NodesPage() {
   }, [isJoining, renew]);
   // If there is no leader, the server returns an error. `answer` then still contains the previous response, which must
   // be ignored.
-  const leaderName = leader.error === null ? (leader.answer?.body.Name ?? null) : null;
+  const leaderName = leader.error?.code === 'leader_unknown' ? null : leader.answer?.body.Name;
   const runsOf = new Map(listedIn(recent.answer?.body).map(({ load }) => [load.node, load.recent]));
   const loads = new Map(
     listedIn(list).map(({ load }) => {
@@ -73,7 +73,7 @@ export default function NodesPage() {
     leader: leaderName,
     loads,
     log: log.answer?.body ?? null,
-    liveServers: servers.filter(isLive).length,
+    actions: new Map(listedIn(list).map(({ member, actions }) => [member.Name, actions])),
     refusing: new Set(refusing.nodes.map(({ node }) => node)),
     newestVersion: list?.newest_version ?? '',
     hasSoleJobs: mayOperate && servers.length + (list?.totals.agents ?? 0) <= maxAskedNodes,

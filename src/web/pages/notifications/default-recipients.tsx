@@ -1,5 +1,5 @@
 import { withoutUrlPath } from '../../../state/notifications/channels.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { Setting } from '../settings/section.tsx';
@@ -10,7 +10,7 @@ import { recipientWords } from './recipient-words.ts';
 /** Shows who is notified about jobs that have no recipients of their own. A change is saved immediately. */
 export function DefaultRecipients() {
   const recipients = useDefaultRecipients();
-  const mayChange = useRefusal('admin') === null;
+  const mayChange = useMay('PUT /v1/settings');
   const renew = useRenewChannels();
   const { attempt, error } = useAttempt();
   if (recipients === undefined) return null;

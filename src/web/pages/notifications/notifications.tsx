@@ -4,6 +4,7 @@ import { DocLink } from '../../components/doc-link.tsx';
 import { State } from '../../components/state.tsx';
 import { minuteWords, timeOfDay } from '../../format/time-of-day.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 import { AddButton, List, Part } from '../settings/section.tsx';
 import { type Channel, useChannels, useRenewChannels } from './channels.ts';
 import { DefaultRecipients } from './default-recipients.tsx';
@@ -26,16 +27,23 @@ export function Notifications() {
   const [tested, setTested] = useState<Channel | null>(null);
   const [webhooks, summaries] = [useWebhooks(), useSummaries()];
   const channels = answer?.body ?? [];
-  const rows = channels.map((channel) => ({
-    key: `${channel.kind} ${channel.to}`,
-    name: channel.name,
-    cells: [typeOf(channel, webhooks.placeOf(channel)), <LastDelivery key="last" last={channel.last_delivery} />],
-    detail: channel.is_default && <span className="badge">Default</span>,
-    actions: [
-      { verb: 'Send a test', object: `to ${channel.name}`, run: () => setTested(channel) },
-      ...webhooks.actionsOf(channel),
-    ],
-  }));
+  const rows = channels.map(
+    (channel): Row => ({
+      key: `${channel.kind} ${channel.to}`,
+      name: channel.name,
+      cells: [typeOf(channel, webhooks.placeOf(channel)), <LastDelivery key="last" last={channel.last_delivery} />],
+      detail: channel.is_default && <span className="badge">Default</span>,
+      actions: [
+        {
+          verb: 'Send a test',
+          route: 'POST /v1/notifications/test',
+          object: `to ${channel.name}`,
+          run: () => setTested(channel),
+        },
+        ...webhooks.actionsOf(channel),
+      ],
+    }),
+  );
   return (
     <Part
       id="notifications"
@@ -59,7 +67,7 @@ export function Notifications() {
         />
         <div className="card-foot">
           <p>
-            {channels.every(({ kind }) => kind !== 'mail') && (
+            {answer !== undefined && channels.every(({ kind }) => kind !== 'mail') && (
               <>
                 Emails need a <DocLink page="guide/alerts#email">mail server</DocLink>.{' '}
               </>

@@ -2,8 +2,8 @@ import { useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 
 type Summary = Operations['GET /v1/summaries']['answer'][number];
 
@@ -14,9 +14,9 @@ type Step =
 
 /** The rows and dialogs for daily messages about all runs. */
 export function useSummaries() {
-  const { answer, error, renew } = useLiveQuery('GET /v1/summaries', {}, { concerns: () => false });
+  const { answer, error, renew } = useLiveQuery('GET /v1/summaries', { versions: true }, { concerns: () => false });
   const [step, setStep] = useState<Step | null>(null);
-  const rows = (answer?.body ?? []).map((summary) => {
+  const rows = (answer?.body ?? []).map((summary): Row => {
     const { name, at, since, timezone, owner, to } = summary;
     return {
       name,
@@ -24,10 +24,11 @@ export function useSummaries() {
       detail: <small>{`${owner === '' ? 'All jobs' : `Jobs of ${owner}`}, since ${since || at}`}</small>,
       cells: [`${at} ${timezone}`.trim(), to.join(', ')],
       actions: [
-        { verb: 'Send now', run: () => setStep({ type: 'send', name }) },
-        { verb: 'Edit', run: () => setStep({ type: 'edit', summary }) },
+        { verb: 'Send now', route: 'POST /v1/summaries/{summary}/send', run: () => setStep({ type: 'send', name }) },
+        { verb: 'Edit', route: 'PUT /v1/summaries/{summary}', run: () => setStep({ type: 'edit', summary }) },
         {
           verb: 'Delete',
+          route: 'DELETE /v1/summaries/{summary}',
           question: 'Its recipients will no longer get this summary.',
           run: () => request('DELETE /v1/summaries/{summary}', { path: { summary: name } }).then(renew),
         },
@@ -57,7 +58,11 @@ export function useSummaries() {
     isLoading: answer === undefined,
     error,
     dialog,
-    add: { label: 'New summary', run: () => setStep({ type: 'edit', summary: null }) },
+    add: {
+      label: 'New summary',
+      route: 'PUT /v1/summaries/{summary}' as const,
+      run: () => setStep({ type: 'edit', summary: null }),
+    },
   };
 }
 
@@ -76,11 +81,10 @@ function EditSummary({ summary, renew, onClose }: EditProps) {
     owner = '',
     to = '',
   }: Values): Promise<null> => {
-    if (summary === null) await refuseExisting('summary', name);
-    else await refuseChanged('summary', summary);
     const recipients = to.split(/[\s,]+/).filter((text) => text !== '');
     await request('PUT /v1/summaries/{summary}', {
       path: { summary: name },
+      query: { version: summary?.version ?? 'none' },
       body: { at, since, timezone, owner, to: recipients },
     });
     renew();

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { Notice } from '../../components/notice.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
@@ -13,7 +13,7 @@ const storageKey = 'unheard jobs dismissed';
 
 /** One line that is shown while nobody would learn that a job fails. */
 export function UnheardJobs() {
-  const isAdmin = useRefusal('admin') === null;
+  const isAdmin = useMay('PUT /v1/unheard-jobs/dismissal');
   const [isHidden, setHidden] = useState(localStorage.getItem(storageKey) !== null);
   const { attempt, error } = useAttempt();
   const { answer, renew } = useLiveQuery(
@@ -22,7 +22,7 @@ export function UnheardJobs() {
     { concerns: ({ topic }) => topic === 'job', restMs: 5_000 },
   );
   const { count = 0, dismissed = false } = answer?.body ?? {};
-  if (count === 0 || dismissed || (isHidden && !isAdmin)) return null;
+  if (isAdmin === undefined || count === 0 || dismissed || (isHidden && !isAdmin)) return null;
   const dismiss = (): void => {
     if (isAdmin) attempt(() => request('PUT /v1/unheard-jobs/dismissal').then(renew));
     else {

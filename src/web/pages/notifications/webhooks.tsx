@@ -2,10 +2,12 @@ import { type Dispatch, type SetStateAction, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { fillRecipe, isTarget, secretOfChannel } from '../../../state/notifications/fill-recipe.ts';
 import { isWebhookName, webhookNamesIn } from '../../../state/notifications/recipients.ts';
-import { request } from '../../api/client.ts';
+import { codeOf, request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { usePlan } from '../../api/plans.ts';
+import { Consequences } from '../../components/confirm.tsx';
 import { isWebPage } from '../../format/web-page.ts';
-import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
+import { hostNames } from '../crontabs/groups.ts';
 import { FormDialog, type SettingField, type Values } from '../settings/form-dialog.tsx';
 import type { RowAction } from '../settings/row-actions.tsx';
 import { type Channel, changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
@@ -31,7 +33,7 @@ const serverOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.
 
 /** The buttons and dialogs for the webhooks of chats and on-call services. */
 export function useWebhooks() {
-  const { answer, error } = useLiveQuery('GET /v1/webhooks', {}, never);
+  const { answer, error } = useLiveQuery('GET /v1/webhooks', { versions: true }, never);
   const { answer: known } = useLiveQuery('GET /v1/webhook-recipes', {}, never);
   const renew = useRenewChannels();
   const [step, setStep] = useState<Step | null>(null);
@@ -44,25 +46,56 @@ export function useWebhooks() {
   const actionsOf = (channel: Channel): readonly RowAction[] => {
     const webhook = webhookOf(channel);
     if (webhook === undefined) return [];
-    const asDefault = channel.is_default ? ' It is also removed from the default recipients.' : '';
-    const question = `Jobs that use this channel will no longer send alerts to it.${asDefault}`;
     return [
-      { verb: 'Edit', run: () => setStep({ type: 'edit', webhook }) },
-      { verb: 'Delete', question, run: () => remove(channel, webhook).then(renew) },
+      { verb: 'Edit', route: 'PUT /v1/webhooks/{webhook}', run: () => setStep({ type: 'edit', webhook }) },
+      {
+        verb: 'Delete',
+        route: 'DELETE /v1/webhooks/{webhook}',
+        question: <Users webhook={webhook.name} />,
+        run: () => remove(webhook).then(renew),
+      },
     ];
   };
   return {
     placeOf,
     actionsOf,
     error,
-    add: { label: 'New channel', run: () => setStep({ type: 'choose' }) },
+    add: { label: 'New channel', route: 'PUT /v1/webhooks/{webhook}' as const, run: () => setStep({ type: 'choose' }) },
     dialog: step !== null && (
       <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
     ),
   };
 }
 
-async function remove({ name, is_default: isDefault }: Channel, webhook: Webhook): Promise<void> {
+const loadUsers = async (webhook: string) =>
+  (await request('GET /v1/webhooks/{webhook}/users', { path: { webhook } })).body;
+
+function Users({ webhook }: { readonly webhook: string }) {
+  return (
+    <Consequences of={usePlan(['webhook users', webhook], () => loadUsers(webhook))}>
+      {({ jobs, job_count: count, summaries, is_default: isDefault }) => (
+        <>
+          {count > 0 && (
+            <p>
+              These jobs will no longer send alerts to it: <b>{hostNames(jobs, jobs.length, count)}</b>.
+            </p>
+          )}
+          {summaries.length > 0 && (
+            <p>
+              These summaries will no longer reach it: <b>{summaries.join(', ')}</b>.
+            </p>
+          )}
+          {count + summaries.length === 0 && <p>No job or summary names this channel.</p>}
+          {isDefault && <p>It is also removed from the default recipients.</p>}
+        </>
+      )}
+    </Consequences>
+  );
+}
+
+async function remove(webhook: Webhook): Promise<void> {
+  const { name } = webhook;
+  const { is_default: isDefault } = await loadUsers(name);
   if (isDefault) await changeDefaultRecipients((all) => all.filter((to) => !webhookNamesIn([to]).includes(name)));
   await request('DELETE /v1/webhooks/{webhook}', { path: { webhook: name } });
   if (hasOwnSecret(webhook)) await removeSecret(name);
@@ -129,35 +162,45 @@ function useDefaultOffer(): SettingField {
   return { name: 'isDefault', label: 'Send it the alerts of all jobs that have no recipients', isChecked: isFirst };
 }
 
-async function checkNewName(name: string): Promise<void> {
+function checkName(name: string): void {
   if (!isWebhookName(name)) throw new Error('The name must consist of lower-case letters, digits, - and _');
-  await refuseExisting('webhook', name);
 }
 
 const makeDefault = (name: string): Promise<void> => changeDefaultRecipients((all) => [...all, `webhook:${name}`]);
 
 /** Stores the URL or key of a webhook. `url`: the template of its URL, which may consist of just this secret. */
-async function storeSecret(name: string, typed: string, url: string): Promise<void> {
+async function storeSecret(
+  name: string,
+  typed: string,
+  url: string,
+  query: { readonly version?: 'none' } = {},
+): Promise<void> {
   const value = typed.trim();
   if (url === placeholderOf(name) && !isWebPage(value)) throw new Error('The URL must begin with https:// or http://');
-  await request('PUT /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) }, body: { value } });
+  await request('PUT /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) }, query, body: { value } });
 }
 
 function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: Recipe }) {
   const { service, secret, hint, target } = recipe;
   const add = async ({ name = '', value = '', chat = '', isDefault }: Values): Promise<string> => {
-    await checkNewName(name);
+    checkName(name);
     if (target !== '' && !isTarget(chat.trim()))
       throw new Error(`${target} must consist of letters, digits, @, - and _`);
-    const taken = `The channel would replace the secret ${secretOfChannel(name)}. Choose another name`;
-    await refuseExisting('secret', secretOfChannel(name), taken);
+
     const body = fillRecipe(recipe, name, chat.trim());
-    await storeSecret(name, value, body.url);
-    await request('PUT /v1/webhooks/{webhook}', { path: { webhook: name }, body }).catch(async (error: unknown) => {
-      // Otherwise, the next try would be refused.
-      await removeSecret(name);
-      throw error;
+    await storeSecret(name, value, body.url, { version: 'none' }).catch((error: unknown) => {
+      if (codeOf(error) !== 'entry_changed') throw error;
+      throw new Error(
+        `A channel with this name, or the secret ${secretOfChannel(name)}, already exists. Choose another name`,
+      );
     });
+    await request('PUT /v1/webhooks/{webhook}', { path: { webhook: name }, query: { version: 'none' }, body }).catch(
+      async (error: unknown) => {
+        // Otherwise, the next try would be refused.
+        await removeSecret(name);
+        throw error;
+      },
+    );
     if (isDefault !== undefined) await makeDefault(name);
     renew();
     const use =
@@ -204,13 +247,13 @@ const linesOf = (text: string): string[] => text.split('\n').filter((line) => li
 function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook: Webhook | null }) {
   const save = async (values: Values): Promise<null> => {
     const { name = '', url = '', headers = '', body = '', accepted = '', secret = '', isDefault } = values;
-    if (webhook === null) await checkNewName(name);
-    else await refuseChanged('webhook', webhook);
-    if (secret !== '') await storeSecret(name, secret, url);
+    checkName(name);
     await request('PUT /v1/webhooks/{webhook}', {
       path: { webhook: name },
+      query: { version: webhook?.version ?? 'none' },
       body: { url, headers: linesOf(headers), body, accepted, sign: webhook?.sign ?? '' },
     });
+    if (secret !== '') await storeSecret(name, secret, url);
     if (isDefault !== undefined) await makeDefault(name);
     renew();
     return null;

@@ -1,16 +1,17 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
-import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { everyJob, type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../api/job-selection.ts';
+import { usePlan } from '../../api/plans.ts';
 import { pauseReasonCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { useTeamNames } from '../../api/team-names.ts';
 import { DialogTitle, Problem, Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { locale } from '../../format/formats.ts';
+import { capital, countText, locale } from '../../format/formats.ts';
 import { fieldTime, whenWords } from '../../format/time-of-day.ts';
 
 type Scope = 'all' | 'team' | 'some';
@@ -38,10 +39,18 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
   const [holdsPlanned, setHoldsPlanned] = useState(true);
   const { attempt, error, isBusy } = useAttempt();
   const chosen = { all: everyJob, team: { ...everyJob, owner: selection.owner }, some: selection }[scope];
+  const selector = selectorOf(listedOnly(chosen, prefix));
+  // Without any condition, the selector would mean all jobs.
+  const isEmpty = scope !== 'all' && Object.keys(selectorOf(chosen)).length === 0;
+  const counted = usePlan(
+    ['pause', selector],
+    async (signal) => (await request('POST /v1/schedule-pauses/plan', { body: { selector }, signal })).body,
+    { isOff: isEmpty },
+  );
+  const plan = isEmpty ? undefined : counted.plan;
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     attempt(async () => {
-      const selector = selectorOf(listedOnly(chosen, prefix));
       const body = {
         selector,
         until: new Date(until).toISOString(),
@@ -50,7 +59,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
         ...(!holdsPlanned && { hold_planned: false }),
       };
       await request('POST /v1/schedule-pauses', { body });
-      client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] }).catch(() => undefined);
+      client.invalidateQueries().catch(() => undefined);
       onClose();
     });
   };
@@ -85,13 +94,18 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
         </div>
         <div className="sunken">
           <p>
-            <Matching selection={chosen} /> Runs that nodes already have continue, and you can still run jobs manually.
+            <b>
+              {isEmpty
+                ? 'No job is selected.'
+                : plan && `${plan.has_more ? 'More than ' : ''}${countText(plan.jobs, 'job is', 'jobs are')} selected.`}
+            </b>{' '}
+            Runs that nodes already have continue, and you can still run jobs manually.
           </p>
         </div>
-        <Problem error={error} />
+        <Problem error={error ?? (isEmpty || counted.error === null ? null : capital(counted.error.message))} />
         <div className="dialog-buttons">
           <DialogDismiss className="button plain">Cancel</DialogDismiss>
-          <button className="button main" type="submit" disabled={isBusy}>
+          <button className="button main" type="submit" disabled={isBusy || plan === undefined}>
             <Icon name="paused" />
             Pause schedules
           </button>
@@ -135,7 +149,7 @@ function namesIn({ names }: JobSelection): string {
 
 function JobFields({ scope, setScope, selection, setSelection }: JobFieldsProps) {
   const id = useId();
-  const isEmpty = properties.every(([key]) => selection[key].trim() === '');
+
   const teams = useTeamNames();
   return (
     <div className="field">
@@ -173,7 +187,6 @@ function JobFields({ scope, setScope, selection, setSelection }: JobFieldsProps)
                 className="input"
                 autoComplete="off"
                 spellCheck={false}
-                required={isEmpty && key === 'jobs'}
                 placeholder={example}
                 value={selection[key]}
                 onChange={({ target }) => setSelection({ ...selection, [key]: target.value })}
@@ -253,26 +266,4 @@ function RuleField({ value, set }: { readonly value: Rule; readonly set: (rule: 
       ))}
     </div>
   );
-}
-
-/** Maximum number of jobs to load in order to count those whose names begin with the typed text. */
-const comparedJobs = 500;
-
-/** Shows how many jobs are selected. Empty if there are too many to count. */
-function Matching({ selection }: { readonly selection: JobSelection }) {
-  const { data: count } = useQuery({
-    queryKey: ['jobs to pause', selection],
-    queryFn: async ({ signal }) => {
-      const { jobs, names, ...others } = selectorOf(selection);
-      if (names !== undefined) return names.length;
-      const query = { ...others, ...(jobs === undefined ? { _end: 0 } : { q: jobs, _end: comparedJobs }), _start: 0 };
-      const { body, total } = await request('GET /v1/jobs', { query, signal });
-      if (jobs === undefined) return total;
-      return total > comparedJobs ? null : body.filter(({ name }) => name.startsWith(jobs)).length;
-    },
-    gcTime: 0,
-    placeholderData: (before) => before,
-  });
-  if (count === undefined || count === null) return null;
-  return <b>{count === 1 ? '1 job is selected.' : `${count.toLocaleString(locale)} jobs are selected.`}</b>;
 }

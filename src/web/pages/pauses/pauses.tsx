@@ -2,8 +2,8 @@ import { useQueryClient } from '@tanstack/react-query';
 import { lazy, Suspense, useState } from 'react';
 import { request } from '../../api/client.ts';
 import type { JobSelection } from '../../api/job-selection.ts';
+import { allows } from '../../api/offers.ts';
 import { type Pause, usePauses } from '../../api/pauses.ts';
-import { useRefusal } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Confirm } from '../../components/confirm.tsx';
 import { Icon } from '../../components/icon.tsx';
@@ -18,7 +18,12 @@ const PauseDialog = lazy(() => import('./pause-dialog.tsx'));
 /** A button that opens the dialog to pause schedules. Hidden from users who may not pause any. */
 export function PauseButton({ selection }: { readonly selection?: JobSelection }) {
   return (
-    <ActionButton className="button" aria-label="Pause schedules…" onClick={() => openPauseDialog(selection)}>
+    <ActionButton
+      route="POST /v1/schedule-pauses"
+      className="button"
+      aria-label="Pause schedules…"
+      onClick={() => openPauseDialog(selection)}
+    >
       <Icon name="paused" />
       <span>
         Pause<span className="only-wide"> schedules</span>…
@@ -81,10 +86,10 @@ interface EntryProps {
 }
 
 function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
-  const { id, selector, reason, on_resume: rule } = pause;
+  const { id, reason, on_resume: rule } = pause;
   // Without tokens, the server doesn't know who started the pause.
   const by = pause.by === 'local' ? '' : pause.by;
-  const mayResume = useRefusal('operator', selector.jobs ?? '') === null;
+
   const { attempt, error, isBusy } = useAttempt();
   const client = useQueryClient();
   /** The jobs that will start if the user confirms it. Null if the dialog is closed. */
@@ -92,7 +97,7 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
   const resume = async (): Promise<void> => {
     const { body } = await request('DELETE /v1/schedule-pauses/{pause}', { path: { pause: id } });
     onResumed(body.still_paused_by ?? []);
-    await client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] });
+    await client.invalidateQueries();
   };
   const ask = async (): Promise<void> => {
     const { body: jobs, total } = await request('GET /v1/schedule-pauses/{pause}/jobs', { path: { pause: id } });
@@ -126,7 +131,7 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
           </span>
         )}
       </p>
-      {mayResume && (
+      {allows(pause, 'resume') && (
         <button className="button" type="button" disabled={isBusy} onClick={() => attempt(ask)}>
           Resume<span className="only-reader"> {pause.jobs}</span>
         </button>

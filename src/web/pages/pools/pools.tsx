@@ -2,48 +2,52 @@ import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { Progress } from '../../components/progress.tsx';
-import { refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
+import type { Row } from '../settings/section.tsx';
 import { Section } from '../settings/section.tsx';
 
 /** Manages pools, which limit the number of concurrent attempts of several jobs. */
 export function Pools() {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/pools',
-    {},
+    { versions: true },
     { concerns: ({ topic }) => topic === 'execution' || topic === 'job', restMs: 2_000 },
   );
   const [chosen, setChosen] = useState<{
     readonly name: string;
     readonly size: number | null;
     readonly rate: string;
+    readonly version?: string | undefined;
   } | null>(null);
-  const rows = (answer?.body ?? []).map(({ name, size, rate = '', jobs, running, waiting }) => ({
-    name,
-    cells: [
-      size === null ? (
-        `${running}, no limit`
-      ) : (
-        <span className="load" key="load">
-          <Progress share={running / size} label={`${running} of ${size}`} isFull={running >= size} />
-          <span>
-            {running} <span className="quiet">of {size}</span>
+  const rows = (answer?.body ?? []).map(
+    ({ name, size, rate = '', jobs, running, waiting, version }): Row => ({
+      name,
+      cells: [
+        size === null ? (
+          `${running}, no limit`
+        ) : (
+          <span className="load" key="load">
+            <Progress share={running / size} label={`${running} of ${size}`} isFull={running >= size} />
+            <span>
+              {running} <span className="quiet">of {size}</span>
+            </span>
           </span>
-        </span>
-      ),
-      waiting === 0 ? 'None' : waiting,
-      jobs,
-      rate || 'No limit',
-    ],
-    actions: [
-      { verb: 'Edit', run: () => setChosen({ name, size, rate }) },
-      size !== null && {
-        verb: 'Remove',
-        question: 'Its jobs then run without this limit.',
-        run: () => request('DELETE /v1/pools/{pool}', { path: { pool: name } }).then(renew),
-      },
-    ],
-  }));
+        ),
+        waiting === 0 ? 'None' : waiting,
+        jobs,
+        rate || 'No limit',
+      ],
+      actions: [
+        { verb: 'Edit', route: 'PUT /v1/pools/{pool}', run: () => setChosen({ name, size, rate, version }) },
+        size !== null && {
+          verb: 'Remove',
+          route: 'DELETE /v1/pools/{pool}',
+          question: 'Its jobs then run without this limit.',
+          run: () => request('DELETE /v1/pools/{pool}', { path: { pool: name } }).then(renew),
+        },
+      ],
+    }),
+  );
   return (
     <>
       <Section
@@ -55,7 +59,11 @@ export function Pools() {
         error={error?.message ?? null}
         isLoading={answer === undefined}
         none={['No pools yet', 'Protect a database or an API: jobs in a pool take turns.']}
-        add={{ label: 'New pool', run: () => setChosen({ name: '', size: null, rate: '' }) }}
+        add={{
+          label: 'New pool',
+          route: 'PUT /v1/pools/{pool}',
+          run: () => setChosen({ name: '', size: null, rate: '' }),
+        }}
       />
       {chosen !== null && (
         <FormDialog
@@ -79,8 +87,11 @@ export function Pools() {
             },
           ]}
           submit={async ({ pool = '', size, rate = '' }) => {
-            if (chosen.name === '') await refuseExisting('pool', pool);
-            await request('PUT /v1/pools/{pool}', { path: { pool }, body: { size: Number(size), rate: rate.trim() } });
+            await request('PUT /v1/pools/{pool}', {
+              path: { pool },
+              query: { version: chosen.version ?? 'none' },
+              body: { size: Number(size), rate: rate.trim() },
+            });
             renew();
             return null;
           }}

@@ -19,6 +19,7 @@ function WithLeader({ children }: { readonly children: ReactNode }) {
 export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; readonly onClick: () => void }) => (
   <WithLeader>
     <ActionButton
+      route="PUT /v1/problems/{problem}/acknowledgement"
       className="button acknowledge"
       onClick={onClick}
       title="Stop the alerts about this problem while someone is working on it"
@@ -132,7 +133,12 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
         <Problem error={error} />
         <div className="dialog-buttons">
           <DialogDismiss className="button plain">Cancel</DialogDismiss>
-          <ActionButton className="button main" type="submit" disabled={isBusy}>
+          <ActionButton
+            route="PUT /v1/problems/{problem}/acknowledgement"
+            className="button main"
+            type="submit"
+            disabled={isBusy}
+          >
             Acknowledge
           </ActionButton>
         </div>
@@ -150,7 +156,7 @@ export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; r
   return (
     <>
       <Problem error={error} />
-      <ActionButton className="button acknowledge" onClick={remove}>
+      <ActionButton route="PUT /v1/problems/{problem}/acknowledgement" className="button acknowledge" onClick={remove}>
         Unacknowledge<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>

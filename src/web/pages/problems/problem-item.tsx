@@ -133,7 +133,7 @@ function WorkWords({ row, oldest }: { readonly row: AttentionRow; readonly oldes
     <>
       <h3>
         <Link href={undonePath(oldest)} title="Why?">
-          {reason === undefined ? stateWords[stateOf(oldest)] : capital(reason)}
+          {capital(reason ?? row.error ?? stateWords[stateOf(oldest)])}
         </Link>
       </h3>
       <p>
@@ -193,20 +193,14 @@ function Actions({
       {cause?.acknowledged != null && <UnacknowledgeButton cause={cause} renew={renew} />}
       {cause !== undefined && <Solution cause={cause} owner={owner} work={work} renew={renew} onRefusal={onRefusal} />}
       {cause === undefined && mayRerun && (
-        <RerunButton asked={rerun} job={job} className="button">
+        <RerunButton asked={rerun} className="button">
           Rerun<span className="only-reader">: {job}</span>
         </RerunButton>
       )}
       {oldest === undefined ? (
         <span className="no-menu" />
       ) : (
-        <WorkMenu
-          about={job}
-          asked={ownRuns === 1 ? { runs: work.runs } : ofJob}
-          count={ownRuns}
-          job={job}
-          run={oldest}
-        />
+        <WorkMenu about={job} asked={ownRuns === 1 ? { runs: work.runs } : ofJob} count={ownRuns} run={oldest} />
       )}
     </>
   );

@@ -165,7 +165,7 @@ function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
           Rerun all…
         </RerunButton>
       )}
-      {runs > 0 && <WorkMenu about={countText(runs, 'run')} asked={all} count={runs} job={undefined} />}
+      {runs > 0 && <WorkMenu about={countText(runs, 'run')} asked={all} count={runs} />}
     </div>
   );
 }

@@ -75,12 +75,8 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
           {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
           {runbooks.length === 1 && runbooks[0] !== undefined && <Runbook url={runbooks[0].runbook} label="Runbook" />}
           {cause !== null && <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />}
-          {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
-            <RerunButton
-              asked={asked}
-              job={unrepeated.jobs === 1 ? unrepeated.runs[0]?.job : undefined}
-              className="button"
-            >
+          {repeatable > 0 && (cause === null || !isSolvedByRerun(cause)) && (
+            <RerunButton asked={asked} className="button">
               Rerun {countText(total, 'run')}
             </RerunButton>
           )}

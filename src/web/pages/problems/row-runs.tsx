@@ -44,11 +44,11 @@ function RunLine({ run, isInstance }: { readonly run: NotRepeatedRun; readonly i
       </span>
       <div className="do">
         {run.actions.includes('rerun') && (
-          <RerunButton asked={asked} job={job} className="button plain">
+          <RerunButton asked={asked} className="button plain">
             Rerun<span className="only-reader">: {about}</span>
           </RerunButton>
         )}
-        <WorkMenu about={about} asked={asked} count={1} job={job} run={run} />
+        <WorkMenu about={about} asked={asked} count={1} run={run} />
       </div>
     </li>
   );

@@ -1,8 +1,8 @@
 import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
-import { useAllows } from '../../api/job-actions.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { useAllows } from '../../api/offers.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
@@ -12,6 +12,7 @@ import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { timeLimitOf } from '../../format/problem.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
 import { type ListedWork, rerunJobs } from './rerun.ts';
 import type { Cause } from './words.ts';
 
@@ -36,8 +37,8 @@ function remedyOf(cause: Cause): ReactElement | null {
   if (state === 'slow' && execution !== undefined) {
     return (
       <ActionButton
-        needs="runner"
         job={job}
+        action="stop"
         className="button danger"
         onClick={() => askToStop({ id: execution, job_name: job, started_at: since })}
       >
@@ -78,7 +79,10 @@ function remedyOf(cause: Cause): ReactElement | null {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }
   // As long as there is no node for the runs, they can't be repeated.
-  if (state === 'never_runs' || (state === 'missed' && (code === 'no_node' || isNodeDown))) {
+  if (
+    state === 'never_runs' ||
+    (state === 'missed' && ((code === 'no_node' && cause.lacks_node === true) || isNodeDown))
+  ) {
     return (
       <Link className="button" href="/nodes">
         View nodes
@@ -103,7 +107,9 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
   // Without a stored run, as after an import, the page starts the jobs itself.
   const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
   const hasOnlyOthers = work.total > 0 && work.repeatable === 0;
-  if (!useAllows(count === 1 ? latest.job : undefined, 'rerun') || hasOnlyOthers)
+  const mayRerun = useAllows(count === 1 ? latest.job : undefined, 'rerun');
+  if (count === 1 && mayRerun === undefined) return null;
+  if (mayRerun === false || hasOnlyOthers)
     return (
       <Link className="button" href={whyPath(latest.job, latest.scheduled_at)}>
         Why?
@@ -123,14 +129,7 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
     void start();
   };
   return (
-    <ActionButton
-      needs="runner"
-      className="button"
-      data-run
-      disabled={isBusy}
-      onClick={click}
-      {...(count === 1 ? { job: latest.job } : {})}
-    >
+    <ActionButton route="POST /v1/reruns" className="button" data-run disabled={isBusy} onClick={click}>
       {labelOf(cause, work, idle)}
     </ActionButton>
   );
@@ -143,8 +142,14 @@ function ActiveJob({ job }: { readonly job: string }) {
     { job, state: 'waiting', _end: 1 },
     { concerns: (event) => event.job === job || event.topic === 'member', restMs: 2_000, pollMs: 10_000 },
   );
-  const needsNode = answer?.body.some((run) => 'waits_for' in run && run.waits_for === 'offline_node') === true;
-  return needsNode ? <State state="waiting" label="Waiting for a node" /> : <State state="running" />;
+  if (answer === undefined) return null;
+  const [run] = answer.body.filter((one) => 'waits_for' in one);
+  if (run?.waits_for === 'offline_node') return <State state="waiting" label="Waiting for a node" />;
+  return run?.starts_at === undefined ? (
+    <State state="running" />
+  ) : (
+    <State state="waiting" label={`Waits until ${timeOfDay(run.starts_at)}`} />
+  );
 }
 
 /** The button must not name another number than its dialog. `idle`: the number of jobs that aren't running. */

@@ -159,7 +159,7 @@ function effectOnJob(problem: Problem): string {
 function timesOf({ at, since, failures, scheduled_at: due }: Problem): string {
   if (at === undefined) return 'in a run that is no longer stored';
   if (since === undefined || failures === 1) return atClock(at);
-  if (failures === undefined) return `in all runs since ${timeOfDay(since)}`;
+  if (failures === undefined) return `last ${atClock(at)}`;
   if (failures > 2) return `${number(failures)} times since ${timeOfDay(since)}`;
   // A rerun has the due time of the run that it repeats.
   const isRerun = due === undefined || Date.parse(due) <= Date.parse(since);

@@ -2,7 +2,7 @@ import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
-import { useRefusal } from '../../api/session.ts';
+import { allows, useMay } from '../../api/offers.ts';
 import { Icon } from '../../components/icon.tsx';
 import { undonePath } from '../../format/job-state.ts';
 import { useDismissal } from '../reruns/dismiss.tsx';
@@ -14,22 +14,22 @@ interface Props {
   readonly about: string;
   readonly asked: Asked;
   readonly count: number;
-  /** The job, if there is only one. */
-  readonly job: string | undefined;
+
   /** The oldest run of a row. Undefined for the whole list. */
   readonly run?: NotRepeatedRun;
 }
 
 /** Returns the step that a person can do manually, so that its chain continues. */
 function stepOf(run: NotRepeatedRun | undefined): NamedStep | null {
-  if (run?.step === undefined || run.state === 'blocked') return null;
+  if (run?.step === undefined || !allows(run, 'done')) return null;
   return { job: run.job, ...run.step };
 }
 
 /** The less common actions on work that is not done. */
-export function WorkMenu({ about, asked, count, job, run }: Props) {
+export function WorkMenu({ about, asked, count, run }: Props) {
   const [, navigate] = useLocation();
-  const mayChange = useRefusal('operator', job) === null;
+  const mayDismissAny = useMay('POST /v1/not-repeated-runs/dismiss');
+  const mayDismiss = run === undefined ? mayDismissAny : allows(run, 'dismiss');
   const dismissal = useDismissal({ asked, count });
   // The dialog keeps its step, even if the row is updated.
   const [marking, setMarking] = useState<NamedStep | null>(null);
@@ -40,7 +40,7 @@ export function WorkMenu({ about, asked, count, job, run }: Props) {
     button.current?.focus();
     open();
   };
-  if (run === undefined && !mayChange) return null;
+  if (run === undefined && !mayDismiss) return null;
   return (
     <>
       <MenuProvider placement="bottom-end">
@@ -53,12 +53,12 @@ export function WorkMenu({ about, asked, count, job, run }: Props) {
               Why?
             </MenuItem>
           )}
-          {mayChange && step !== null && (
+          {step !== null && (
             <MenuItem className="menu-item" onClick={fromButton(() => setMarking(step))}>
               Mark as done…
             </MenuItem>
           )}
-          {mayChange && (
+          {mayDismiss && (
             <MenuItem className="menu-item" disabled={dismissal.isBusy} onClick={fromButton(dismissal.ask)}>
               {run === undefined ? 'Dismiss all…' : 'Dismiss…'}
             </MenuItem>

@@ -1,7 +1,7 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { codeOf } from '../../api/client.ts';
+import { usePlan } from '../../api/plans.ts';
 import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -10,7 +10,7 @@ import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { definingJob } from '../../format/job-state.ts';
-import { withLocalTimes } from '../../format/time-of-day.ts';
+import { timeOfDay, withLocalTimes } from '../../format/time-of-day.ts';
 import { ClosedJobs, closedJobsOf } from './closed-jobs.tsx';
 import { detailsOf, followingText, limitedTo, type PlanRow, rowsOf, summaryOf } from './plan-rows.ts';
 import { type PlanSum, runsByJob, sumOf } from './plan-sum.ts';
@@ -35,19 +35,12 @@ const listedJobs = 1_000;
 
 const close = (): void => dialog.ask(null);
 
-const usePlan = (asked: Asked, enabled = true) =>
-  useQuery({
-    queryKey: ['rerun plan', asked],
-    queryFn: () => loadPlan(asked),
-    enabled,
-    gcTime: 0,
-    placeholderData: keepPreviousData,
-  });
+const useRerunPlan = (asked: Asked, isOff = false) => usePlan(['rerun', asked], () => loadPlan(asked), { isOff });
 
 /** Only a selection from the list of runs that are not done has a sum. Runs that the user has chosen have none. */
 function tally(asked: Asked, whole: Plan | undefined, chosen: Plan | undefined) {
   if ('runs' in asked || whole === undefined) return { sum: null, counts: undefined };
-  return { sum: sumOf(whole, chosen, asked.others), counts: runsByJob(whole) };
+  return { sum: sumOf(whole, chosen, asked), counts: runsByJob(whole) };
 }
 
 function acknowledgedAmong(asked: Asked, rows: readonly PlanRow[]): ReadonlySet<string> {
@@ -64,10 +57,10 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const [latest, setLatest] = useState(false);
   const [isAnyway, setAnyway] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
-  const whole = usePlan(asked);
+  const whole = useRerunPlan(asked);
   const scoped = latest ? { ...asked, latest } : asked;
   // The rows come from the plan for all jobs, so that they stay in place when the selection changes.
-  const { data: all } = usePlan(scoped);
+  const { latest: all } = useRerunPlan(scoped);
   const { own, followers } = rowsOf(asked, all);
   const acknowledged = acknowledgedAmong(asked, own);
   const isListed = own.length + followers.length <= listedJobs;
@@ -75,18 +68,18 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const checked = new Set(own.map(({ job }) => job).filter((job) => !unchecked.has(job)));
   const wanted = all === undefined || unchecked.size === 0 ? scoped : limitedTo(scoped, all, checked);
   const isEmpty = own.length > 0 && checked.size === 0;
-  const current = usePlan(wanted, !isEmpty);
-  const plan = isEmpty ? undefined : current.data;
+  const current = useRerunPlan(wanted, isEmpty);
+  const plan = isEmpty ? undefined : current.latest;
   const count = plan === undefined ? checked.size : countRepeated(plan) + newRunsOf(wanted).length;
   const isSummarized = own.length > summarizedJobs || !isListed;
   const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
   const starting = new Set(plan?.steps.map(({ job }) => job));
-  const { sum, counts } = tally(asked, whole.data, plan);
+  const { sum, counts } = tally(asked, whole.latest, plan);
   const closed = closedJobsOf(plan);
   const submit = async (shown: Plan): Promise<void> => {
     const id = await start(wanted, shown, isAnyway && closed.length > 0).catch(async (refusal: unknown) => {
       if (codeOf(refusal) !== 'plan_changed') throw refusal;
-      await Promise.all([whole.refetch(), current.refetch()]);
+      await Promise.all([whole.renew(), current.renew()]);
       throw new Error('The runs have changed in the meantime. Check the list, and start them again.');
     });
     if (id !== null) started.ask(id);
@@ -102,8 +95,8 @@ function Choice({ asked }: { readonly asked: Asked }) {
     >
       <DialogTitle>{titleOf(asked, sum, all === undefined && count === 0 ? null : count)}</DialogTitle>
       {sum !== null && <p className="quiet">Choose what to rerun. Each run keeps its date and parameters.</p>}
-      {!('runs' in asked) && (whole.data !== undefined || whole.isError || latest) && (
-        <Extent whole={whole.data} latest={latest} setLatest={setLatest} />
+      {!('runs' in asked) && (whole.latest !== undefined || whole.error !== null || latest) && (
+        <Extent whole={whole.latest} latest={latest} setLatest={setLatest} />
       )}
       {isSummarized && plan !== undefined && (
         <ul aria-label="Summary">
@@ -126,7 +119,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
             </label>
             <span className="quiet">{owner}</span>
             <span className="quiet">
-              {unchecked.has(job) && starting.has(job) && !current.isPlaceholderData
+              {unchecked.has(job) && starting.has(job) && current.plan !== undefined
                 ? 'Starts anyway, because a blocked job waits for it'
                 : [acknowledged.has(job) && 'Acknowledged', details?.get(job)].filter(Boolean).join('. ')}
             </span>
@@ -138,7 +131,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
       {plan !== undefined && plan.hidden_runs > 0 && (
         <p>Followed by {countText(plan.hidden_runs, 'run')} of jobs that you may not see.</p>
       )}
-      {sum !== null && <Total sum={sum} waits={closed.length > 0 && !isAnyway} />}
+      {sum !== null && <Total sum={sum} closed={isAnyway ? [] : closed} />}
       <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
       <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
       <Problem error={error ?? current.error?.message ?? null} />
@@ -147,7 +140,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
         <button
           className="button main"
           type="button"
-          disabled={isBusy || plan === undefined || current.isPlaceholderData || count === 0}
+          disabled={isBusy || plan === undefined || current.plan === undefined || count === 0}
           onClick={() => plan !== undefined && attempt(() => submit(plan))}
         >
           {labelOf(sum)}
@@ -202,26 +195,43 @@ function labelOf(sum: PlanSum | null): string {
   return `Rerun ${runs.toLocaleString(locale)} of ${sum.total.toLocaleString(locale)}`;
 }
 
-function Total({ sum, waits }: { readonly sum: PlanSum; readonly waits: boolean }) {
+function Total({
+  sum,
+  closed: [first, second],
+}: {
+  readonly sum: PlanSum;
+  readonly closed: ReturnType<typeof closedJobsOf>;
+}) {
+  const waiting = first === undefined ? 0 : sum.waiting;
   const parts = [
+    [
+      first === undefined || second !== undefined ? 'Start in their hours' : `Wait until ${timeOfDay(first.opensMs)}`,
+      waiting,
+    ],
     ['Start after their parents', sum.following],
     ['Left out', sum.leftOut],
     ['Not selected', sum.unselected],
   ] as const;
   const lines = [
-    [waits ? 'Start in their hours' : 'Start now', sum.starting],
+    ['Start now', sum.starting - waiting],
     ...parts.filter(([, runs]) => runs > 0),
     ['Runs not done', sum.total],
   ] as const;
   return (
-    <dl className="total">
-      {lines.map(([label, runs]) => (
-        <div key={label}>
-          <dt>{label}</dt>
-          <dd>{runs.toLocaleString(locale)}</dd>
-        </div>
-      ))}
-    </dl>
+    <>
+      {' '}
+      {sum.ofOtherOwners > 0 && (
+        <p>The rerun also starts {countText(sum.ofOtherOwners, 'run')} of other owners, which the sum leaves out.</p>
+      )}{' '}
+      <dl className="total">
+        {lines.map(([label, runs]) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd>{runs.toLocaleString(locale)}</dd>
+          </div>
+        ))}{' '}
+      </dl>
+    </>
   );
 }
 
@@ -255,16 +265,22 @@ export const Notes = ({ notes }: Pick<Plan, 'notes'>) =>
     </Notice>
   );
 
-/** Floats above the page, so that no rows move. It disappears when all runs have ended. */
+/** Floats above the page, so that no rows move. The result stays until the user closes it. */
 function Started({ id }: { readonly id: number }) {
   const { answer, renew } = useRerun(id);
-  if (answer === undefined || answer.body.ended_at !== null) return null;
+  if (answer === undefined) return null;
+  const hasEnded = answer.body.ended_at !== null;
   return (
-    <aside className="started" aria-label="Rerun in progress">
+    <aside className="started" aria-label={hasEnded ? 'Result of the rerun' : 'Rerun in progress'}>
       <b>Rerun</b>
       <RerunProgress rerun={answer.body} />
       <StopRerun rerun={answer.body} title="Rerun" renew={renew} />
-      <button className="button plain square" type="button" aria-label="Hide" onClick={() => started.ask(null)}>
+      <button
+        className="button plain square"
+        type="button"
+        aria-label={hasEnded ? 'Close' : 'Hide'}
+        onClick={() => started.ask(null)}
+      >
         <Icon name="close" />
       </button>
     </aside>

@@ -1,9 +1,9 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
-import { useAllows } from '../../api/job-actions.ts';
 import { everyJob, listedPrefix, selectorOf } from '../../api/job-selection.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { allows } from '../../api/offers.ts';
 import { listedLaunches } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
@@ -45,23 +45,23 @@ export const useNotRepeated = (scope: Scope, limit = fewRuns) =>
 
 interface RerunProps {
   readonly asked: Asked;
-  /** The job, if there is only one. */
-  readonly job?: string | undefined;
   readonly className: string;
   readonly children: ReactNode;
+  /** Called if the runs start without a dialog. */
+  readonly onStarted?: () => void;
 }
 
-export function RerunButton({ asked, job, className, children }: RerunProps) {
+/** Only for runs of which the server has said that they can be repeated. */
+export function RerunButton({ asked, className, children, onStarted }: RerunProps) {
   const { attempt, error, isBusy } = useAttempt();
-  if (!useAllows(job, 'rerun')) return null;
+
   return (
     <>
       <ActionButton
-        needs="runner"
+        route="POST /v1/reruns"
         className={className}
         disabled={isBusy}
-        onClick={() => attempt(() => rerunOrAsk(asked))}
-        {...(job !== undefined && { job })}
+        onClick={() => attempt(async () => (await rerunOrAsk(asked)) && onStarted?.())}
       >
         {children}
       </ActionButton>
@@ -126,6 +126,7 @@ export function rerunLabel(list: {
   readonly total: number;
   readonly repeatable: number;
 }): string | null {
+  if (!list.runs.some((run) => allows(run, 'rerun')) && list.runs.length === list.total) return null;
   // Only the dialog can explain why fewer runs start than are listed.
   if (list.repeatable > 0) return list.repeatable === list.total ? `Rerun ${countText(list.total, 'run')}` : 'Rerun…';
   // The rerun of a blocked run repeats its parents, whose number only the plan knows.
@@ -140,7 +141,7 @@ function Runs(props: Props & { readonly children?: ReactNode }) {
   if (answer === undefined || answer.body.total === 0) return null;
   const { runs, total, jobs, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
-  const job = jobs === 1 ? runs[0]?.job : undefined;
+
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
   const label = rerunLabel(answer.body);
   const ofJobs = jobs > 1 && blockedRuns === 0 ? ` of ${countText(jobs, 'job')}` : '';
@@ -155,9 +156,11 @@ function Runs(props: Props & { readonly children?: ReactNode }) {
         <h2>{title}</h2>
         <span className="quiet">{counts}</span>
         <span className="push" />
-        <DismissButton asked={asked} count={total} job={job} className="button plain" />
+        {runs.some((run) => allows(run, 'dismiss')) && (
+          <DismissButton asked={asked} count={total} className="button plain" />
+        )}
         {hasButton && label !== null && (
-          <RerunButton asked={asked} job={job} className="button">
+          <RerunButton asked={asked} className="button">
             {label}
           </RerunButton>
         )}
@@ -225,14 +228,8 @@ function Row({ run, hasJob, isAlone }: RowProps) {
         {hasJob && <Link href={jobPath(job)}>{job}</Link>} <span className="quiet">{details}</span>
       </span>
       <span className="row-actions">
-        {!isAlone && (
-          <DismissButton
-            asked={{ runs: [run] }}
-            count={1}
-            job={job}
-            className="row-button link"
-            about={`${job}, ${when}`}
-          />
+        {!isAlone && allows(run, 'dismiss') && (
+          <DismissButton asked={{ runs: [run] }} count={1} className="row-button link" about={`${job}, ${when}`} />
         )}
         <Link className="link" href={undonePath(run)}>
           Why?<span className="only-reader">: {`${job}, ${when}`}</span>

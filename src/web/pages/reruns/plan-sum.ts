@@ -1,14 +1,19 @@
+import type { Unrepeated } from './start.ts';
 import { countRepeated, type Plan } from './start.ts';
 
 /** What a rerun does with the runs that are not done. The parts add up to `total`. */
 export interface PlanSum {
   readonly starting: number;
+  /** Those of `starting` that wait for the hours of their jobs. */
+  readonly waiting: number;
   /** Blocked runs, which start when the repeated ones have succeeded. */
   readonly following: number;
   /** Runs that can't be repeated, or aren't needed. */
   readonly leftOut: number;
   readonly unselected: number;
   readonly total: number;
+  /** Runs that start too, but which a page with an owner filter doesn't count. */
+  readonly ofOtherOwners: number;
 }
 
 function countByJob(counts: readonly { readonly job: string; readonly runs?: number }[]): ReadonlyMap<string, number> {
@@ -30,11 +35,28 @@ function countFollowing(leftOut: ReadonlyMap<string, number>, plan: Plan | undef
   return [...leftOut].reduce((sum, [job, runs]) => sum + Math.min(runs, following.get(job) ?? 0), 0);
 }
 
-/**
- * `whole` is the plan for all runs, and `chosen` that for the selected ones, if any are selected. `others`: the number
- * of runs that the page has counted, but not asked for.
- */
-export function sumOf(whole: Plan, chosen: Plan | undefined, others = 0): PlanSum {
+/** Limits a plan to the runs of some of its jobs. */
+function partOf(plan: Plan, isWanted: (job: Plan['jobs'][number]) => boolean): Plan {
+  const omitted = new Set(plan.jobs.filter((job) => !isWanted(job)).map(({ job }) => job));
+  const kept = <Run extends { readonly job: string }>(runs: readonly Run[] = []) =>
+    runs.filter(({ job }) => !omitted.has(job));
+  return { ...plan, steps: kept(plan.steps), further_runs: kept(plan.further_runs), left_out: kept(plan.left_out) };
+}
+
+/** `all` is the plan for all runs, and `selected` that for the selected ones, if any are selected. */
+export function sumOf(
+  all: Plan,
+  selected: Plan | undefined,
+  { selector: { owner }, others = 0 }: Pick<Unrepeated, 'selector' | 'others'>,
+): PlanSum {
+  const isCounted = (job: Plan['jobs'][number]): boolean => owner === undefined || job.owner === owner;
+  const [whole, chosen] = [partOf(all, isCounted), selected && partOf(selected, isCounted)];
+  const waiting = chosen === undefined ? 0 : countRepeated(partOf(chosen, ({ opens_at: at }) => at !== undefined));
+  const foreign = selected && partOf(selected, (job) => !isCounted(job));
+  const ofOtherOwners =
+    foreign === undefined || owner === undefined
+      ? 0
+      : countRepeated(foreign) + countFollowing(countByJob(foreign.left_out), foreign);
   const omitted = countByJob(whole.left_out);
   const omittedRuns = whole.left_out.reduce((sum, { runs }) => sum + runs, 0);
   const total = countRepeated(whole) + omittedRuns + others;
@@ -42,5 +64,5 @@ export function sumOf(whole: Plan, chosen: Plan | undefined, others = 0): PlanSu
   const following = countFollowing(omitted, chosen);
   const remaining = Math.max(0, total - starting - following);
   const leftOut = Math.min(remaining, omittedRuns - countFollowing(omitted, whole));
-  return { starting, following, leftOut, unselected: remaining - leftOut, total };
+  return { starting, waiting, ofOtherOwners, following, leftOut, unselected: remaining - leftOut, total };
 }

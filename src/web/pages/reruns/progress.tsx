@@ -42,8 +42,10 @@ export function RerunProgress({ rerun }: Pick<Props, 'rerun'>) {
     endedAt === null
       ? `${ended.toLocaleString(locale)} of ${countText(total, 'run')} finished`
       : countText(total, 'run'),
+    ...(endedAt === null || succeeded === 0 ? [] : [`${succeeded.toLocaleString(locale)} succeeded`]),
     ...(failed === 0 ? [] : [`${failed.toLocaleString(locale)} failed`]),
     ...(cancelled === 0 ? [] : [`${cancelled.toLocaleString(locale)} cancelled`]),
+    ...(rerun.waits_until === undefined ? [] : [`waits until ${timeOfDay(rerun.waits_until)}`]),
     ...(rerun.remaining_ms === undefined ? [] : [remainingWords(rerun.remaining_ms)]),
   ].join(', ');
   if (total === waiting + succeeded) return <p className="quiet">{facts}</p>;
@@ -67,7 +69,12 @@ export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
   return (
     <>
       <Problem error={error} />
-      <ActionButton needs="runner" className="button" disabled={isBusy} onClick={() => setAsking(true)}>
+      <ActionButton
+        route="DELETE /v1/reruns/{rerun}"
+        className="button"
+        disabled={isBusy}
+        onClick={() => setAsking(true)}
+      >
         Stop…<span className="only-reader">: {title}</span>
       </ActionButton>
       {isAsking && (
@@ -100,7 +107,11 @@ function Steps({ id }: { readonly id: number }) {
   );
 }
 
-const StepItem = ({ step: { job, scheduled_at: at, state, explanation, key } }: { readonly step: Step }) => (
+const StepItem = ({
+  step: { job, scheduled_at: at, state, explanation, key, starts_at: start },
+}: {
+  readonly step: Step;
+}) => (
   <li>
     <Link className="one-line" href={jobPath(job)}>
       {job}
@@ -110,7 +121,11 @@ const StepItem = ({ step: { job, scheduled_at: at, state, explanation, key } }: 
         Cancelled: {explanation}
       </span>
     ) : (
-      <State state={shownRunStates[state]} />
+      <State
+        {...(start === undefined
+          ? { state: shownRunStates[state] }
+          : { state: 'waiting', label: `Waits until ${timeOfDay(start)}` })}
+      />
     )}
     <span className="quiet one-line">{withKey({ key }, timeOfDay(at))}</span>
     <Link className="link" href={explanationPath(job, at, key)}>

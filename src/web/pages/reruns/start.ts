@@ -121,7 +121,7 @@ export async function rerunOrAsk(asked: Asked): Promise<boolean> {
   const isAlone =
     plan !== null &&
     !needsLook &&
-    plan.steps.length < 2 &&
+    plan.steps.length + newRunsOf(asked).length === 1 &&
     plan.notes.length === 0 &&
     plan.hidden_runs === 0 &&
     !plan.jobs.some(({ follows, opens_at: opensAt }) => follows || opensAt !== undefined);

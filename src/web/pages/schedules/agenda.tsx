@@ -184,7 +184,7 @@ const Rows = ({ rows, context }: { readonly rows: readonly Row[]; readonly conte
 
 const keyOf = (row: Row): string =>
   row.type === 'run'
-    ? `${row.atMs} ${row.state} ${row.item.job} ${row.item.key}`
+    ? `${row.atMs} ${row.state} ${row.item.job} ${row.item.key} ${row.item.execution} ${row.item.scheduled_at}`
     : row.type === 'group'
       ? `${row.atMs} ${row.state} ${row.reason}`
       : `${row.type} ${row.type === 'now' ? '' : row.atMs}`;

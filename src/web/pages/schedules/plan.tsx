@@ -81,6 +81,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
             <>
               <Select aria-label="Change" value={move} options={moves} onChange={(value) => setMove(value as Move)} />
               <ActionButton
+                route="POST /v1/bulk-changes/preview"
                 className="button main"
                 disabled={isBusy || !isCurrent || moved === 0}
                 onClick={() =>

@@ -188,7 +188,7 @@ function timingOf(item: Item, clusterZone: string): string {
   if (item.next_attempt !== undefined) return nextAttemptWords(item.next_attempt);
   if (item.after_pause === true) return 'When the pause ends';
   if (item.planned === true) return 'Planned run';
-  if (item.started_by !== undefined) return triggerWords({ ...item, scheduled_at: item.at });
+  if (item.started_by !== undefined) return triggerWords({ scheduled_at: item.at, ...item });
   const zone = isAtHour(item.schedule) ? zoneLabel({ ...item, next: item.at }, clusterZone) : '';
   const words = scheduleWords(item);
   return zone === '' ? words : `${words}, ${zone.replace(/^.*\//, '').replaceAll('_', ' ')} time`;
@@ -255,14 +255,15 @@ const namedJobs = 4;
 function Group({ row, context }: { readonly row: GroupRow; readonly context: RowContext }) {
   const [isOpen, setOpen] = useState(false);
   const { state, count, entries, atMs, reason } = row;
-  const names = entries.flatMap(({ jobs }) => jobs.map(({ job }) => job));
+  const names = entries.flatMap(({ jobs }) => jobs.map(({ job, key }) => (key === undefined ? job : `${job} ${key}`)));
+  const hasKeys = entries.some(({ jobs }) => jobs.some(({ key }) => key !== undefined));
   const jobs = [...new Set(names)];
   // Long lists of jobs are only loaded when the user opens the group.
   const total = names.length === count ? jobs.length : count;
   const isDistinct = jobs.length === count;
   const shown = jobs.slice(0, total <= namedJobs ? namedJobs : namedJobs - 1);
   const others = total - shown.length;
-  const noun = entries.length === 1 || isDistinct ? 'jobs' : 'runs';
+  const noun = !hasKeys && (isDistinct || (entries.length === 1 && jobs.length === names.length)) ? 'jobs' : 'runs';
   return (
     <li className="run-group">
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -316,9 +317,9 @@ function GroupRuns({
   const others = count - items.length;
   return (
     <ol>
-      {items.map((item) => (
+      {[...items.entries()].map(([position, item]) => (
         <Run
-          key={`${item.job} ${item.at} ${item.key}`}
+          key={`${item.job} ${position}`}
           state={state}
           reason={reason}
           item={item}

@@ -3,7 +3,7 @@ import { type FormEvent, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { useRefusal } from '../../api/session.ts';
+import { useMay } from '../../api/offers.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem, Select } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
@@ -73,7 +73,7 @@ export function ClusterDefaults() {
 }
 
 function DefaultsForm({ stored }: { readonly stored: Settings }) {
-  const mayChange = useRefusal('admin') === null;
+  const mayChange = useMay('PUT /v1/settings');
   const client = useQueryClient();
   const [chosen, setChosen] = useState<Values>({});
   const { attempt, error, isBusy } = useAttempt();
@@ -123,7 +123,12 @@ function DefaultsForm({ stored }: { readonly stored: Settings }) {
               Use recommended values
             </button>
           )}
-          <ActionButton needs="admin" className="button main" type="submit" disabled={isBusy || changed.length === 0}>
+          <ActionButton
+            route="PUT /v1/settings"
+            className="button main"
+            type="submit"
+            disabled={isBusy || changed.length === 0}
+          >
             Save changes
           </ActionButton>
         </div>

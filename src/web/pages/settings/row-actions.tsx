@@ -1,17 +1,20 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { type ReactNode, useRef, useState } from 'react';
-import { type Role, useRefusal } from '../../api/session.ts';
-import { ActionButton } from '../../components/action-button.tsx';
+import type { Route } from '../../api/offers.ts';
+import { useAllowedRoutes } from '../../api/offers.ts';
 import { Confirm } from '../../components/confirm.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
+import { withoutRepetition } from '../../components/without-repetition.ts';
 
 export interface RowAction {
   readonly verb: string;
   /** Follows the verb for screen readers. Default: the name of the row. */
   readonly object?: string;
-  /** Default: admin. */
-  readonly needs?: Extract<Role, 'viewer' | 'operator' | 'admin'>;
+  /** The route that it uses. Undefined if it changes nothing, or if the server has offered it for this row. */
+  readonly route: Route | undefined;
+  /** Whether it never gets the button of the row. */
+  readonly isMinor?: boolean;
   /** If it returns a promise that is rejected, the row shows the error. */
   readonly run: () => unknown;
   /** The consequences of an action that can't be undone. The user has to confirm them. */
@@ -31,11 +34,11 @@ interface Props {
 
 /** A button for the first action on a row of a table, and a menu with the others. */
 export function RowActions({ name, actions, isMenuOnly = false }: Props) {
-  const refusals = { viewer: null, operator: useRefusal('operator'), admin: useRefusal('admin') };
+  const routes = useAllowedRoutes() ?? [];
   const allowed = actions
     .filter((action) => action !== false)
-    .filter(({ needs = 'admin' }) => refusals[needs] === null);
-  const first = isMenuOnly || allowed[0]?.needs === 'viewer' ? undefined : allowed[0];
+    .filter(({ route }) => route === undefined || routes.includes(route));
+  const first = isMenuOnly || allowed[0]?.isMinor ? undefined : allowed[0];
   const others = allowed.filter((action) => action !== first);
   const [asked, setAsked] = useState<RowAction | null>(null);
   const { attempt, error, isBusy } = useAttempt();
@@ -57,15 +60,16 @@ export function RowActions({ name, actions, isMenuOnly = false }: Props) {
         </span>
       )}
       {first !== undefined && (
-        <ActionButton
+        <button
+          type="button"
           className={first.isExpected === true ? 'button' : 'button plain'}
           aria-label={labelOf(first)}
           aria-busy={isBusy}
           title={first.hint}
-          onClick={() => choose(first)}
+          {...withoutRepetition({ onClick: () => choose(first) })}
         >
           {wordsOf(first)}
-        </ActionButton>
+        </button>
       )}
       {others.length > 0 && (
         <MenuProvider placement="bottom-end">

@@ -1,4 +1,6 @@
 import type { ReactNode } from 'react';
+import type { Route } from '../../api/offers.ts';
+import { useWho } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { type Subject, SubjectIcon } from './icons.tsx';
@@ -46,11 +48,12 @@ export const Setting = ({ name, about, children }: SettingProps) => (
 
 interface Addition {
   readonly label: string;
+  readonly route: Route;
   readonly run: () => void;
 }
 
-export const AddButton = ({ label, run, isMain = true }: Addition & { readonly isMain?: boolean }) => (
-  <ActionButton needs="admin" className={isMain ? 'button main' : 'button'} onClick={run}>
+export const AddButton = ({ label, route, run, isMain = true }: Addition & { readonly isMain?: boolean }) => (
+  <ActionButton route={route} className={isMain ? 'button main' : 'button'} onClick={run}>
     <Icon name="plus" />
     {label}
   </ActionButton>
@@ -131,3 +134,10 @@ export const Section = ({ title, about, add, ...list }: Heading & ListProps & { 
     </div>
   </Part>
 );
+
+/** A user who is limited to some jobs only sees the secrets and variables with the same prefix. Others may exist. */
+export function useEmptyTitle(things: string): string {
+  const prefix = useWho()?.jobs;
+  if (prefix === undefined) return '';
+  return prefix ? `No ${things} whose names begin with ${prefix}` : `No ${things} yet`;
+}

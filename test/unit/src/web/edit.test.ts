@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobsInText } from '../../../../src/cli/jobs/apply/job-files.ts';
+import { flatValues } from '../../../../src/encoding/json-object.ts';
 import { definedPart } from '../../../../src/state/jobs/definition/defined-part.ts';
 import { chosenShellOf, readValue, withScript } from '../../../../src/state/jobs/spelling/edit-job.ts';
 import { onOneNode, withStatedTags } from '../../../../src/state/jobs/spelling/implied-tags.ts';
@@ -9,10 +10,7 @@ import {
   changes,
   copyOf,
   kindOf,
-  merged,
   readPairs,
-  restored,
-  settings,
   startKeys,
   withEvents,
   withTeamRecipients,
@@ -85,28 +83,7 @@ describe('a job in the job form', () => {
       { path: 'tags.role', before: 'web', after: undefined },
     ]);
     expect(changes(draft, draft)).toEqual([]);
-    expect(settings(draft)).toContainEqual(['processors.log', '{}']);
-  });
-
-  it('changes by two users are merged, and if both changed the same setting, the value in the form is kept', () => {
-    const base = {
-      name: 'a',
-      schedule: '@daily',
-      executor: 'shell',
-      executor_config: { command: 'a', cwd: '/' },
-      owner: 'x',
-    };
-    const mine = { ...base, schedule: '@hourly', executor_config: { command: 'b', cwd: '/' } };
-    const theirs = { name: 'a', parent_job: 'p', executor: 'shell', executor_config: { command: 'c' }, retries: 2 };
-    expect(merged(base, mine, theirs)).toEqual({
-      name: 'a',
-      schedule: '@hourly',
-      executor: 'shell',
-      executor_config: { command: 'b' },
-      retries: 2,
-    });
-    expect(merged(base, mine, { ...base, executor: 'http', executor_config: { url: 'u' } })).toEqual(mine);
-    expect(merged(base, base, theirs)).toEqual(theirs);
+    expect(flatValues(draft)).toContainEqual(['processors.log', '{}']);
   });
 
   it('the form converts key=value pairs to a map, and back', () => {
@@ -443,10 +420,4 @@ it.each([
   [{ jobs: ['a', 'b'], when: 'any' }, undefined],
 ])('a change of the parents to %j leaves the offsets %j', (after, offsets) => {
   expect(withValidOffsets({ ...after, offsets: { b: '14h' } })).toEqual({ ...after, offsets });
-});
-
-it('unsaved input with another name is restored with the name of the job', () => {
-  const base = { name: 'first' };
-  const draft = { name: 'second', owner: 'Data' };
-  expect(restored({ base, draft }, base)).toEqual({ name: 'first', owner: 'Data' });
 });

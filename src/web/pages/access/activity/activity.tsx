@@ -1,6 +1,6 @@
 import { useRef, useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
-import { useRefusal } from '../../../api/session.ts';
+import { useMay } from '../../../api/offers.ts';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -21,7 +21,7 @@ export default function ActivityPage() {
   const [parameters, setParameters] = useSearchParams();
   const [job, search] = [parameters.get('job') ?? '', parameters.get('q') ?? ''];
   useTitle(job === '' ? 'Activity' : `Activity of ${job}`);
-  const isAdmin = useRefusal('admin') === null;
+  const seesAll = useMay('GET /v1/audit');
   const [limit, setLimit] = useState(pageSize);
   const { answer, error, renew } = useActivity(job, limit, search);
   const versions = useVersions(job);
@@ -70,7 +70,7 @@ export default function ActivityPage() {
             </>
           )}
         </h1>
-        {job === '' && !isAdmin && (
+        {job === '' && seesAll === false && (
           <span className="quiet">Changes of jobs, and reruns. Only admins can see the whole audit log</span>
         )}
         <span className="push" />

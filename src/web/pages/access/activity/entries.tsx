@@ -78,7 +78,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
         {rerun !== undefined && <RerunProgress rerun={rerun} />}
         <Problem error={error} />
       </div>
-      {version !== undefined && change?.type !== 'deleted' && (
+      {version?.runs !== undefined && change?.type !== 'deleted' && (
         <div className="since">
           <Since runs={version.runs} />
         </div>
@@ -87,15 +87,15 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
         {bulk?.complete === false && <span className="quiet">In progress</span>}
         {rerun !== undefined && <StopRerun rerun={rerun} title={title} renew={renew} />}
         {version?.isCurrent === true && <State state="succeeded" label="Current" />}
-        {version?.isCurrent === false && version.change.restorable && (
-          <ActionButton job={job ?? ''} className="button" onClick={restore}>
+        {version?.isCurrent === false && entry.restorable && (
+          <ActionButton route="POST /v1/jobs" className="button" onClick={restore}>
             Restore<span className="only-reader"> the definition of {when}</span>
           </ActionButton>
         )}
         {undone === true && <span className="quiet">Undone</span>}
         {undoable === true && (version === undefined || change?.type !== 'deleted') && (
           <ActionButton
-            {...(job && { job })}
+            route="POST /v1/jobs"
             className="button"
             disabled={isBusy}
             onClick={() => attempt(() => undo().finally(renew))}
@@ -122,7 +122,7 @@ function Settings({ change: { type, settings } }: { readonly change: JobChange }
   return (
     <>
       {type === 'not_kept' && <p className="quiet">Older history isn't stored.</p>}
-      {type === 'deleted' && <p className="quiet">The definition of the job is still stored, but its runs are not.</p>}
+      {type === 'deleted' && <p className="quiet">The definition of the job is still stored.</p>}
       {type === 'changed' && settings.length === 0 && <p className="quiet">The change was too long to be stored.</p>}
       {shown.length > 0 && <Diff settings={shown} />}
       {rest.length > 0 && (

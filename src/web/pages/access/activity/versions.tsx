@@ -1,11 +1,11 @@
 import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { request } from '../../../api/client.ts';
+import { codeOf, request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
+import { usePlan } from '../../../api/plans.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
-import { ActionButton } from '../../../components/action-button.tsx';
 import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
-import { combined, Diff, reversed, type Setting } from '../../../components/diff.tsx';
+import { Diff, type Setting } from '../../../components/diff.tsx';
 import { RunStrip } from '../../../components/run-strip.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { countText } from '../../../format/formats.ts';
@@ -13,16 +13,14 @@ import { historyOf, isUnwell, nextRun } from '../../../format/job-state.ts';
 import { runState } from '../../../format/shown-run.ts';
 import { stateWords } from '../../../format/states.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
-import { isExecution } from '../../jobs/job/runs.tsx';
+import { isExecution, lastAttemptsOf } from '../../jobs/job/runs.tsx';
 
 /** A definition that a job has had. */
 export interface Version {
   readonly change: JobChange;
   readonly isCurrent: boolean;
-  /** The runs between this change and the next one. */
-  readonly runs: readonly RecentExecution[];
-  /** The differences from the current version. */
-  readonly settings: readonly Setting[];
+  /** The runs between this change and the next one, each with its last attempt. Undefined until they have arrived. */
+  readonly runs: readonly RecentExecution[] | undefined;
 }
 
 /** Loads the versions of a job, latest first. Empty if `job` is. */
@@ -39,15 +37,14 @@ export function useVersions(job: string): readonly Version[] {
     { job, _end: maxRetentionCount },
     { concerns: (event) => event.job === job && event.topic === 'execution', restMs: 5_000, isOff: !exists },
   );
-  const runs = (executions.answer?.body ?? []).filter(isExecution);
+  const runs = executions.answer && lastAttemptsOf(executions.answer.body.filter(isExecution));
   return changes.map((change, index) => {
     const fromMs = change.at === null ? 0 : Date.parse(change.at);
     const toMs = index === 0 ? Number.POSITIVE_INFINITY : Date.parse(changes[index - 1]?.at ?? '');
     return {
       change,
       isCurrent: index === 0 && exists,
-      runs: runs.filter(({ started_at: at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),
-      settings: reversed(combined(changes.slice(0, index).map(({ settings }) => settings))),
+      runs: runs?.filter(({ started_at: at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),
     };
   });
 }
@@ -93,12 +90,30 @@ interface RestoreProps {
   readonly onClose: () => void;
 }
 
-export function Restore({ job, version: { change, settings }, onClose }: RestoreProps) {
+export function Restore({ job, version: { change }, onClose }: RestoreProps) {
   const { attempt, error, isBusy } = useAttempt();
-  const { answer } = useLiveQuery('GET /v1/jobs/{job}', {}, { path: { job }, concerns: (event) => event.job === job });
+  const path = { job, change: change.id };
+  const {
+    plan,
+    error: refusal,
+    renew,
+  } = usePlan(['restore', path], async () => {
+    const { body } = await request('GET /v1/jobs/{job}/changes/{change}/restore', { path });
+    const stored =
+      body.version === undefined ? undefined : (await request('GET /v1/jobs/{job}', { path: { job } })).body;
+    return { ...body, stored };
+  });
+  const { settings = [], version, stored } = plan ?? {};
   const isDeleted = change.type === 'deleted';
   const restore = async (): Promise<void> => {
-    await request('POST /v1/jobs/{job}/changes/{change}/restore', { path: { job, change: change.id } });
+    await request('POST /v1/jobs/{job}/changes/{change}/restore', {
+      path,
+      query: { ...(version && { version }) },
+    }).catch(async (reason: unknown) => {
+      if (codeOf(reason) !== 'job_changed') throw reason;
+      await renew();
+      throw new Error('The job has changed in the meantime. Check the settings, and restore them again.');
+    });
     onClose();
   };
   const count = countText(settings.length, 'setting');
@@ -110,19 +125,26 @@ export function Restore({ job, version: { change, settings }, onClose }: Restore
           : `Restore the definition ${change.at === null ? 'from before the first stored change' : `of ${minuteWords(change.at).replace('Today', 'today')}`}?`}
       </DialogTitle>
       <DialogDescription render={<div />}>
-        {isDeleted ? 'This restores its definition and counters, but not its runs.' : `${count} will change:`}
+        {isDeleted
+          ? 'This restores its definition, with the runs that are still stored.'
+          : plan && `${count} will change:`}
       </DialogDescription>
       {settings.length > 0 && <Diff settings={settings} />}
       <p className="quiet">
-        {answer !== undefined && effectOf(answer.body, settings)}
+        {stored && effectOf(stored, settings)}
         You can undo this like any other change.
       </p>
-      <Problem error={error} />
+      <Problem error={error ?? refusal?.message ?? null} />
       <div className="dialog-buttons">
         <DialogDismiss className="button plain">Cancel</DialogDismiss>
-        <ActionButton job={job} className="button main" disabled={isBusy} onClick={() => attempt(restore)}>
-          {isDeleted ? 'Restore job' : `Restore ${count}`}
-        </ActionButton>
+        <button
+          type="button"
+          className="button main"
+          disabled={isBusy || plan === undefined}
+          onClick={() => attempt(restore)}
+        >
+          {isDeleted ? 'Restore job' : `Restore ${plan === undefined ? '' : count}`}{' '}
+        </button>
       </div>
     </Dialog>
   );

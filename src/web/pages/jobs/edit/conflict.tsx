@@ -1,23 +1,17 @@
 import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
+import type { MergedJob } from '../../../../../dist/api-types.d.ts';
 import { DialogTitle } from '../../../components/dialog-parts.tsx';
-import { changes, type Draft } from './draft.ts';
-import type { TheirVersion } from './use-save.ts';
 
 interface Props {
-  /** The job as it was when the form was opened. */
-  readonly base: Draft;
-  readonly mine: Draft;
-  readonly theirs: TheirVersion;
+  readonly theirs: MergedJob;
+
   readonly onSave: () => void;
   readonly onClose: () => void;
 }
 
 /** Shows the changes that another user has saved since the form was opened, next to those in the form. */
-export function Conflict({ base, mine, theirs, onSave, onClose }: Props) {
-  const own = new Map(changes(base, mine).map((change) => [change.path, change]));
-  const hidden = theirs.hiddenChanges.map((path) => ({ path, after: 'another secret, which is hidden' }));
-  const others = [...changes(base, theirs.job), ...hidden];
-  const isShared = others.some(({ path }) => own.has(path));
+export function Conflict({ theirs: { differences }, onSave, onClose }: Props) {
+  const isShared = differences.some(({ theirs, saved }) => theirs !== saved);
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
       <DialogTitle>Someone else has changed this job</DialogTitle>
@@ -34,24 +28,15 @@ export function Conflict({ base, mine, theirs, onSave, onClose }: Props) {
           </tr>
         </thead>
         <tbody>
-          {others.map(({ path, after }) => {
-            const change = own.get(path);
-            return (
-              <tr key={path}>
-                <th scope="row">{path}</th>
-                <td>
-                  <Value text={after} isKept={change === undefined} />
-                </td>
-                <td>
-                  {change === undefined ? (
-                    <span className="quiet">not changed</span>
-                  ) : (
-                    <Value text={change.after} isKept />
-                  )}
-                </td>
-              </tr>
-            );
-          })}
+          {differences.map(({ key, theirs, saved }) => (
+            <tr key={key}>
+              <th scope="row">{key}</th>
+              <td>
+                <Value text={theirs} isKept={theirs === saved} />
+              </td>
+              <td>{theirs === saved ? <span className="quiet">not changed</span> : <Value text={saved} isKept />}</td>
+            </tr>
+          ))}
         </tbody>
       </table>
       <div className="dialog-buttons">
@@ -64,7 +49,7 @@ export function Conflict({ base, mine, theirs, onSave, onClose }: Props) {
   );
 }
 
-function Value({ text, isKept }: { readonly text: string | undefined; readonly isKept: boolean }) {
-  if (text === undefined) return <span className="quiet">removed</span>;
+function Value({ text, isKept }: { readonly text: string | null; readonly isKept: boolean }) {
+  if (text === null) return <span className="quiet">removed</span>;
   return isKept ? <ins>{text}</ins> : <del>{text}</del>;
 }

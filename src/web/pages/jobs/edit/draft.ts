@@ -1,6 +1,6 @@
 import type { SubmittedJob } from '../../../../../dist/api-types.d.ts';
+import { flatValues } from '../../../../encoding/json-object.ts';
 import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
-import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
@@ -67,43 +67,6 @@ export const copyOf = (draft: Draft): Draft =>
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-/**
- * Groups of settings that depend on each other. When two versions of a job are merged, all settings of a group are
- * taken from the same version.
- */
-const groups = [timingKeys, actionKeys];
-
-/** Merges the user's changes (`mine`) with the version that someone else has saved since `base` (`theirs`). */
-export function merged(base: Draft, mine: Draft, theirs: Draft): Draft {
-  const result: Record<string, unknown> = { ...mergedMaps(base, mine, theirs) };
-  for (const group of groups) {
-    const isMine = group.some((key) => !isSame(mine[key], base[key]));
-    // If both versions use the same executor, changes to different keys of its config can be merged.
-    const isShared = group[0] === 'executor' && mine.executor === theirs.executor;
-    if (isMine && !isShared) for (const key of group) result[key] = mine[key];
-  }
-  return definedPart(result);
-}
-
-/**
- * Applies the changes of a stored draft to the current version of the job, which someone else may have changed. Earlier
- * releases stored drafts with a changed name, which would overwrite another job.
- */
-export const restored = (
-  { base, draft }: { readonly base: Draft | null; readonly draft: Draft },
-  current: Draft | null,
-): Draft => (base === null || current === null ? draft : { ...merged(base, draft, current), name: current.name });
-
-function mergedMaps(base: Draft, mine: Draft, theirs: Draft): Draft {
-  const keys = [...new Set([...Object.keys(theirs), ...Object.keys(mine)])];
-  const entries = keys.map((key): readonly [string, unknown] => {
-    const [before, own, other] = [base[key], mine[key], theirs[key]];
-    if (isMap(own) && isMap(other)) return [key, mergedMaps(isMap(before) ? before : {}, own, other)];
-    return [key, isSame(own, before) ? other : own];
-  });
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
-}
-
 export interface Change {
   readonly path: string;
   /** The previous value. Undefined if the setting didn't exist. */
@@ -113,20 +76,11 @@ export interface Change {
 
 /** Returns the settings that differ between two versions of a job. */
 export function changes(before: Draft, after: Draft): readonly Change[] {
-  const old = new Map(settings(before));
-  const fresh = new Map(settings(after));
+  const old = new Map(flatValues(before));
+  const fresh = new Map(flatValues(after));
   return [...new Set([...fresh.keys(), ...old.keys()])]
     .map((path) => ({ path, before: old.get(path), after: fresh.get(path) }))
     .filter((change) => change.before !== change.after);
-}
-
-/** Returns all settings with their paths. An empty map counts as one setting. */
-export function settings(draft: Draft, prefix = ''): readonly (readonly [path: string, value: string])[] {
-  return Object.entries(draft).flatMap(([key, value]) => {
-    const path = prefix + key;
-    if (isMap(value) && Object.keys(value).length > 0) return settings(value, `${path}.`);
-    return [[path, typeof value === 'string' ? value : JSON.stringify(value)] as const];
-  });
 }
 
 /**

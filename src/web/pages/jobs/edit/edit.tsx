@@ -3,7 +3,7 @@ import { lazy } from 'react';
 import { useParams, useSearchParams } from 'wouter';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { request } from '../../../api/client.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useAllows, useMay } from '../../../api/offers.ts';
 import { usePlacement } from '../../../api/targets.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { copyOf } from './draft.ts';
@@ -18,15 +18,15 @@ function NewJob() {
   const [parameters] = useSearchParams();
   const from = parameters.get('from');
   const parent = parameters.get('parent');
-  const refusal = useRefusal('operator');
+  const mayCreate = useMay('POST /v1/jobs');
   const placement = usePlacement();
-  if (refusal !== null) {
+  if (mayCreate === undefined) return null;
+  if (!mayCreate)
     return (
       <Notice isPage title="You can't create jobs.">
-        {refusal}.
+        It requires the operator role.
       </Notice>
     );
-  }
   if (from !== null) return <Loaded name={from} purpose="copy" />;
   if (parent !== null) return <Loaded key={parent} name={parent} purpose="child" />;
   if (placement === null) return null;
@@ -48,7 +48,7 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
   // The form also needs the cluster's settings for jobs without tags. They are loaded in parallel with the job, because
   // the form's fields would move if these settings arrived later.
   const placement = usePlacement();
-  const refusal = useRefusal('operator', purpose === 'edit' ? name : undefined);
+  const mayEdit = useAllows(name, 'edit');
   const { data, error } = useQuery({
     queryKey: ['edited job', name],
     queryFn: async ({ signal }) => {
@@ -73,9 +73,10 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
       </Notice>
     );
   }
-  if (data === undefined || isLoading) return null;
+  if (data === undefined || isLoading || mayEdit === undefined) return null;
   const { job, version } = data;
-  if (refusal !== null) return <ReadOnly name={name} job={job} refusal={refusal} />;
+  if (!mayEdit && purpose === 'edit')
+    return <ReadOnly name={name} job={job} refusal="It requires the operator role for this job" />;
   if (purpose === 'child')
     return placement && <Editor before={null} original={name} start={newChild(job, placement)} />;
   if (purpose === 'copy') return <Editor before={null} original={name} start={copyOf(job)} />;

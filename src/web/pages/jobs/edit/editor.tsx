@@ -2,25 +2,25 @@ import { lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Crumbs } from '../../../components/crumbs.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Segments } from '../../../components/segments.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { LeaveGuard } from '../../../layout/leave-guard.tsx';
-import { runOrAskIfChild } from '../../reruns/run-now.tsx';
 import { Conflict } from './conflict.tsx';
-import { changes, type Draft, isHeartbeat, merged, restored, textAt } from './draft.ts';
+import { changes, type Draft, isHeartbeat, textAt } from './draft.ts';
 import { reveal } from './folded.tsx';
 import { FormView } from './form-view.tsx';
 import type { Mistake } from './gaps.ts';
 import { OfferedDraft, useStoredDraft } from './offered-drafts.tsx';
-import { followerIn } from './parents.ts';
 import { Changes, NextLine, NextRuns } from './preview.tsx';
 import { ConfirmMoreRuns, Effects } from './rehearsal.tsx';
 import { type JobForm, useForm } from './use-form.ts';
-import { useSave } from './use-save.ts';
+import { mergeWithStored, useSave } from './use-save.ts';
 import { useSubmit } from './use-submit.ts';
 
 const YamlView = lazy(() => import('./yaml-view.tsx'));
@@ -56,7 +56,7 @@ export function Editor({ before, version, start, original, isApplied = false }: 
   const list = changes(base ?? {}, draft);
   const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
   const stored = useStoredDraft({ base, draft, aside, json, isChanged: typed > 0 });
-  const { save, setRunning, isSaving, problem, theirs, adoptTheirs } = useSave(version, query, stored.remove);
+  const { save, setRunning, isSaving, problem, theirs, adoptTheirs } = useSave(base, version, query, stored.remove);
   const back = isNew ? '/jobs' : jobPath(name);
 
   const { submit: checkAndSave, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });
@@ -64,8 +64,7 @@ export function Editor({ before, version, start, original, isApplied = false }: 
     setRunning(isRunning);
     checkAndSave();
   };
-  const saveAndRun = (): void =>
-    runOrAskIfChild({ ...followerIn(draft), name: textAt(draft, 'name'), dependent_jobs: null }, () => submit(true));
+  const restoring = useAttempt();
 
   return (
     <form
@@ -103,26 +102,29 @@ export function Editor({ before, version, start, original, isApplied = false }: 
       )}
       <OfferedDraft
         from={stored}
-        restore={(one) => {
-          restore(restored(one, base), new Map(one.aside));
-          setJson(one.json);
-          if (one.json !== null) setView('yaml');
-        }}
+        restore={(one) =>
+          restoring.attempt(async () => {
+            // Someone else may have changed the job since this input was typed.
+            const input = one.base === null ? one.draft : (await mergeWithStored(name, one.base, one.draft)).merged;
+            restore(input, new Map(one.aside));
+            setJson(one.json);
+            if (one.json !== null) setView('yaml');
+          })
+        }
       />
+      <Problem error={restoring.error} />
       {typed > 0 && (
         <LeaveGuard onDiscard={stored.remove}>
           {typed === 1 ? '1 unsaved change will be lost.' : `${typed} unsaved changes will be lost.`}
         </LeaveGuard>
       )}
-      {base !== null && theirs !== null && (
+      {theirs !== null && (
         <Conflict
-          base={base}
-          mine={draft}
           theirs={theirs}
-          onSave={() => save(merged(base, draft, theirs.job))}
+          onSave={() => save(theirs.merged)}
           onClose={() => {
-            replace(merged(base, draft, theirs.job));
-            setBase(theirs.job);
+            replace(theirs.merged);
+            setBase(theirs.stored);
             adoptTheirs();
           }}
         />
@@ -158,12 +160,12 @@ export function Editor({ before, version, start, original, isApplied = false }: 
           Cancel
         </button>
         {!isHeartbeat(draft) && (
-          <ActionButton job={textAt(draft, 'name')} className="button" disabled={isSaving} onClick={saveAndRun}>
+          <ActionButton route="POST /v1/jobs" className="button" disabled={isSaving} onClick={() => submit(true)}>
             Save and run
           </ActionButton>
         )}
         <ActionButton
-          job={textAt(draft, 'name')}
+          route="POST /v1/jobs"
           className="button main"
           type="submit"
           title="Save (Ctrl Enter)"

@@ -1,4 +1,4 @@
-import { isMap, isSeq } from 'yaml';
+import { CST, isMap, isSeq, Lexer } from 'yaml';
 import { isJsonObject } from '../../../../encoding/json-object.ts';
 import { YamlFault, YamlText } from '../../../../encoding/yaml.ts';
 import { yamlOf } from '../../../../encoding/yaml-writer.ts';
@@ -65,3 +65,13 @@ function jobsIn(contents: unknown): readonly unknown[] {
   const list = isMap(contents) && contents.items.length === 1 ? contents.get('jobs', true) : contents;
   return isSeq(list) ? list.items : [contents];
 }
+
+/** A `#` in a script or another text is no comment. */
+export const hasComments = (text: string): boolean => {
+  let isInText = false;
+  for (const token of new Lexer().lex(text)) {
+    if (token.startsWith('#') && !isInText) return true;
+    isInText = token === CST.SCALAR;
+  }
+  return false;
+};

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { Diff } from '../../../components/diff.tsx';
-import { DueTimes, DueWords, ZoneWords } from '../../../components/due-times.tsx';
+import { DueTimes, dueWords, ZoneWords } from '../../../components/due-times.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
@@ -126,9 +126,7 @@ export function NextLine({ draft }: { readonly draft: Draft }) {
       onClick={() => document.querySelector('.next-runs')?.scrollIntoView({ block: 'start' })}
     >
       <b>Next</b>
-      <span className="one-line">
-        <DueWords time={next} zone={textAt(draft, 'timezone')} />
-      </span>
+      <span className="one-line">{dueWords(next)}</span>
       <span className="push" />
       <Icon name="down" />
     </button>

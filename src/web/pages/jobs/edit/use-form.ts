@@ -10,8 +10,18 @@ import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
 import { bodyWarnings } from './body-warnings.ts';
-import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
-import { bodyField, commandField } from './fields.ts';
+import {
+  bodyOf,
+  type Draft,
+  type Kind,
+  kindOf,
+  textAt,
+  valueAt,
+  withEvents,
+  withTeamRecipients,
+  withValue,
+} from './draft.ts';
+import { bodyField, commandField, type Field, labelledFields } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
@@ -214,12 +224,21 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
     return { mistake: null, warnings, notes: notes.map(textOfHeader) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    return { mistake: mistakeOf(error), warnings: [] };
+    return { mistake: mistakeOf(error, draft), warnings: [] };
   }
 }
 
-const mistakeOf = (error: ApiError): Mistake => ({
-  path: fieldOf(error),
+/** The server may name a key such as `retry`, whose parts have their own fields. The one that its message names is marked. */
+function shownFieldOf(error: ApiError, draft: Draft): string | null {
+  const key = fieldOf(error);
+  const parts = labelledFields.filter(({ path }) => path.startsWith(`${key}.`) && valueAt(draft, path) !== undefined);
+  const isNamed = ({ path }: Field): boolean =>
+    [valueAt(draft, path)].flat().some((value) => error.message.includes(` ${value} `));
+  return (parts.find(isNamed) ?? parts[0])?.path ?? key;
+}
+
+const mistakeOf = (error: ApiError, draft: Draft): Mistake => ({
+  path: shownFieldOf(error, draft),
   message: inWordsOfForm(plainSentence(error.message)),
   keyMessage: plainSentence(inShortSpelling(error.message)),
 });

@@ -1,9 +1,8 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
-import type { Job } from '../../../../../dist/api-types.d.ts';
+import type { Job, MergedJob } from '../../../../../dist/api-types.d.ts';
 import { idOfStamp, stamp } from '../../../../common/units.ts';
-import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { codeOf, messageOf, request } from '../../../api/client.ts';
 import { runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { needsValues } from '../../../components/run-with.tsx';
@@ -16,14 +15,6 @@ import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
 import { removeDraftsOfNewJob } from './stored-drafts.ts';
 
-/** The job as somebody else has saved it. */
-export interface TheirVersion {
-  readonly job: Draft;
-  readonly version: string;
-  /** The settings in which they have only changed a hidden secret. */
-  readonly hiddenChanges: readonly string[];
-}
-
 interface Save {
   readonly save: (draft: Draft) => void;
   /** Sets whether the job is run after it is saved. The choice also holds if a dialog comes in between. */
@@ -31,18 +22,23 @@ interface Save {
   readonly isSaving: boolean;
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
-  /** The current version, if someone else has saved the job since the form was opened. Otherwise null. */
-  readonly theirs: TheirVersion | null;
+  /** The combination of both edits, if someone else has saved the job since the form was opened. Otherwise null. */
+  readonly theirs: MergedJob | null;
   /** Continues with their version, after the user has seen it. Sets `theirs` to null. */
   readonly adoptTheirs: () => void;
 }
 
 /** Saves the job and opens its page. The server refuses that if the job no longer has the version that was opened. */
-export function useSave(openedVersion: string | undefined, query: SavingQuery, onSaved: () => void): Save {
+export function useSave(
+  base: Draft | null,
+  openedVersion: string | undefined,
+  query: SavingQuery,
+  onSaved: () => void,
+): Save {
   const client = useQueryClient();
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
-  const [theirs, setTheirs] = useState<TheirVersion | null>(null);
+  const [theirs, setTheirs] = useState<MergedJob | null>(null);
   const [baseVersion, setBaseVersion] = useState(openedVersion);
   const seenVersion = theirs?.version ?? baseVersion;
   const isRunning = useRef(false);
@@ -51,11 +47,7 @@ export function useSave(openedVersion: string | undefined, query: SavingQuery, o
     const job = textAt(draft, 'name');
     const saved = await saveUnlessChanged(draft, query, seenVersion);
     if (saved === null) {
-      const { body } = await request('GET /v1/jobs/{job}/version', {
-        path: { job },
-        query: { since: baseVersion ?? '' },
-      });
-      setTheirs({ job: definedPart(body.job), version: body.version, hiddenChanges: body.hidden_changes });
+      setTheirs(await mergeWithStored(job, base ?? {}, draft, baseVersion));
       return;
     }
     allowLeaving();
@@ -80,6 +72,10 @@ export function useSave(openedVersion: string | undefined, query: SavingQuery, o
     },
   };
 }
+
+export const mergeWithStored = async (job: string, base: Draft, edited: Draft, version?: string): Promise<MergedJob> =>
+  (await request('POST /v1/jobs/{job}/merge', { path: { job }, body: { base, edited, ...(version && { version }) } }))
+    .body;
 
 /** Returns null if the stored job has another version. A new job has none. */
 async function saveUnlessChanged(draft: Draft, query: SavingQuery, version: string | undefined): Promise<Job | null> {

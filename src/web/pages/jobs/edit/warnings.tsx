@@ -14,7 +14,7 @@ export const WarningList = ({ list }: { readonly list: readonly Pick<Warning, 'm
       <Icon name="warning" />
       <span>{message}</span>
       {secret !== undefined && (
-        <ActionButton className="button" onClick={() => missingSecret.ask(secret)}>
+        <ActionButton route="PUT /v1/secrets/{secret}" className="button" onClick={() => missingSecret.ask(secret)}>
           Create secret<span className="only-reader"> {secret}</span>
         </ActionButton>
       )}
@@ -41,7 +41,5 @@ export function MissingSecretDialog() {
   const name = missingSecret.useQuestion();
   const client = useQueryClient();
   const checkAgain = (): void => void client.invalidateQueries();
-  return (
-    name !== null && <SecretDialog name={name} isNew onSaved={checkAgain} onClose={() => missingSecret.ask(null)} />
-  );
+  return name !== null && <SecretDialog name={name} onSaved={checkAgain} onClose={() => missingSecret.ask(null)} />;
 }

@@ -15,7 +15,7 @@ import type { LineMark } from './code/marks.ts';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
 import type { Mistake } from './gaps.ts';
-import { crontabProblem, readEditedYaml, writeYaml } from './job-yaml.ts';
+import { crontabProblem, hasComments, readEditedYaml, writeYaml } from './job-yaml.ts';
 import { yamlLineOfNote } from './note-lines.ts';
 import { Line } from './parts.tsx';
 import { NoteList, WarningList } from './warnings.tsx';
@@ -104,11 +104,13 @@ function YamlEditor(props: Props & { readonly placement: Placement }) {
           </p>
         )}
         <WarningList list={[...new Map(allWarnings.map((one) => [one.message, one])).values()]} />
-        <NoteList texts={read.notes} />
+        <NoteList texts={hasComments(text) ? [...read.notes, commentsNote] : read.notes} />
       </div>
     </Line>
   );
 }
+
+const commentsNote = "Comments aren't saved. To keep a remark, write it in metadata.description";
 
 function changedLines(text: string, base: Draft | null, placement: Placement): readonly LineMark[] {
   if (base === null) return [];

@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import type { CrontabPlan } from '../../../../../dist/api-types.d.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useMay } from '../../../api/offers.ts';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -12,7 +12,7 @@ import './import.css';
 /** Creates jobs from a crontab. The server converts it with the importer of `carillon jobs import`. */
 export default function ImportPage() {
   useTitle('Import a crontab');
-  const refusal = useRefusal('operator');
+  const mayImport = useMay('POST /v1/crontab-files');
   const [planned, setPlanned] = useState<{ readonly upload: Upload; readonly plan: CrontabPlan } | null>(null);
   return (
     <>
@@ -22,10 +22,10 @@ export default function ImportPage() {
         <span className="push" />
         <DocLink page="migrate/from-cron">How lines are converted</DocLink>
       </div>
-      {refusal === null ? (
+      {mayImport ? (
         <Source hasPlan={planned !== null} onPlan={setPlanned} />
       ) : (
-        <Notice title="You can't create jobs.">{refusal}</Notice>
+        mayImport === false && <Notice title="You can't create jobs.">It requires the operator role.</Notice>
       )}
       {planned !== null && <Plan {...planned} />}
     </>

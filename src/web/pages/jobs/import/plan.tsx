@@ -96,7 +96,7 @@ export function Plan({ upload, plan }: { readonly upload: Upload; readonly plan:
           </ul>
           <p className="import-row">
             <ActionButton
-              needs="operator"
+              route="POST /v1/jobs"
               className="button main"
               disabled={isBusy || chosen.length === 0}
               onClick={create}

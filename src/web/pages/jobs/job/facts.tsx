@@ -1,10 +1,10 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { flatValues } from '../../../../encoding/json-object.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
 import { bindingTag } from '../../../../state/nodes/targets.ts';
-import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
@@ -14,7 +14,7 @@ import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { useJobRecipients } from '../../notifications/channels.ts';
 import { recipientWords } from '../../notifications/recipient-words.ts';
-import { type Draft, isMap, settings, textAt, valueAt, withValue } from '../edit/draft.ts';
+import { type Draft, isMap, textAt, valueAt, withValue } from '../edit/draft.ts';
 import {
   commandField,
   exceptField,
@@ -59,16 +59,16 @@ export function Definition({ job }: { readonly job: Job }) {
   const main = mainFieldsOf(draft) ?? [];
   const fields = [exceptField, ...sectionsFor(draft).flatMap((section) => section.fields)];
   const known = [...main, ...fields].flatMap(storedPathsOf);
-  const others = settings(draft).filter(
+  const others = flatValues(draft).filter(
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
-  const mayRun = useAllows(job.name, 'run');
+
   const placement = job.placement === 'parent' ? whereParentRan : <RunsOn job={job} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const { description: _shownAbove, ...metadata } = job.metadata ?? {};
   const facts: readonly Fact[] = [
     ...main.filter((field) => field !== commandField || commandOf(job) === '').map(factOf),
-    ['Runs on', mayRun && (job.tags?.[bindingTag] ?? placement)],
+    ['Runs on', job.heartbeat === undefined && (job.tags?.[bindingTag] ?? placement)],
     ['Saved by', job.saved_by_operator === true && 'An operator, so it only runs on nodes that allow it'],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter((field) => field !== latestOnlyField && !shownElsewhere.test(field.path)).map(factOf),
@@ -127,6 +127,7 @@ function useGeneralRecipients({ name, notify, owner_email: email }: Job): readon
   const hasOwn = (notify?.to ?? []).length > 0;
   if (!hasOwn && email !== '') lines.unshift(notify === undefined ? `${email}, about every run` : email);
   const { source, recipients = [] } = useJobRecipients(name).answer?.body ?? {};
+  if (answer === undefined || source === undefined) return [];
   if (source === 'default') lines.unshift(...recipients.map(({ to }) => `${recipientWords(to)}, a default recipient`));
   const list = lines.map((line) => <div key={line}>{line}</div>);
   return [hasOwn ? ['Alerts also go to', list.length > 0 && list] : ['Alerts', list.length > 0 ? list : 'Nobody']];
@@ -139,8 +140,8 @@ const isLong = ({ kind }: Field): boolean =>
 function linesOf({ kind, path }: Field, draft: Draft): readonly string[] {
   const value = valueAt(draft, path);
   if (kind === 'params') return paramsIn(value).map(paramText);
-  if (path === 'env_secrets') return settings(draft).flatMap(([key, name]) => secretLine(key, name));
-  if (kind === 'pairs' && isMap(value)) return settings(value).map((pair) => pair.join('='));
+  if (path === 'env_secrets') return flatValues(draft).flatMap(([key, name]) => secretLine(key, name));
+  if (kind === 'pairs' && isMap(value)) return flatValues(value).map((pair) => pair.join('='));
   const text = textAt(draft, path);
   const rows = kind === 'environment' || kind === 'headers' ? rowsIn(kind, draft) : null;
   return rows?.map((row) => row.join(kind === 'headers' ? ': ' : '=')) ?? [text];

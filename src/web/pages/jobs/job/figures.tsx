@@ -1,7 +1,6 @@
 import type { ReactNode } from 'react';
 import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useStartInHours } from '../../../api/next-start.ts';
-import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { useNodeMatches, usePlacement } from '../../../api/targets.ts';
 import { FromNow } from '../../../components/times.tsx';
 import { useNow } from '../../../components/use-now.ts';
@@ -73,7 +72,7 @@ function LastRun({ job, runs: [latest] }: Props) {
 
 function NextRun({ job }: Pick<Props, 'job'>) {
   const next = nextRun(job);
-  const pause = pauseOf(usePauses(), job);
+  const { pause } = job;
   const start = useStartInHours(job);
   // A short pause may end long before the job is due.
   const isDueLater = next.type === 'due' && pause !== undefined && Date.parse(next.at) > Date.parse(pause.until);

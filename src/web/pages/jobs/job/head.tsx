@@ -3,9 +3,7 @@ import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { ownZoneOf } from '../../../../schedule/own-zone.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
-import { allows } from '../../../api/job-actions.ts';
 import { everyJob } from '../../../api/job-selection.ts';
-import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { CopyButton } from '../../../components/copy-button.tsx';
 import { Crumbs } from '../../../components/crumbs.tsx';
@@ -40,11 +38,11 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
   const { name, displayname, owner, owner_email: email, disabled } = job;
   const command = shortCommandOf(job);
   const defining = definingJob(name);
-  const isStartable = allows(job, 'run');
+
   const clusterZone = useClusterZone();
   const zone = zoneLabel(job, clusterZone);
   const hoursZone = foreignZone(ownZoneOf(job) || clusterZone);
-  const pause = pauseOf(usePauses(), job);
+  const { pause } = job;
   const isPaused = !disabled && (pause !== undefined || job.paused_after_failures !== undefined);
   const description = job.metadata?.description;
   return (
@@ -118,26 +116,22 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
         </div>
         <span className="push only-wide" />
         {hasNodes && <StopNodes job={name} />}
-        {isStartable && (
-          <ActionButton needs="runner" job={name} className="button" onClick={() => start('run')}>
-            <Icon name="run" />
-            Run now
-          </ActionButton>
-        )}
-        {disabled && defining === name && (
-          <ActionButton job={name} className="button" onClick={() => start('enable')}>
-            Enable
-          </ActionButton>
-        )}
+        <ActionButton of={job} action="run" className="button" onClick={() => start('run')}>
+          <Icon name="run" />
+          Run now
+        </ActionButton>
+        <ActionButton of={job} action="enable" className="button" onClick={() => start('enable')}>
+          Enable
+        </ActionButton>
         <FormLink job={name} className="button" href={`${jobPath(defining)}/edit`}>
           Edit
         </FormLink>
         <JobMenu
-          name={name}
-          onRunWith={isStartable ? runWith : undefined}
-          onBackfill={allows(job, 'backfill') ? backfill : undefined}
-          onPause={disabled ? undefined : () => openPauseDialog({ ...everyJob, names: [name] })}
-          onDisable={disabled ? undefined : () => start('disable')}
+          job={job}
+          onRunWith={runWith}
+          onBackfill={backfill}
+          onPause={() => openPauseDialog({ ...everyJob, names: [name] })}
+          onDisable={() => start('disable')}
           onRename={rename}
           onDelete={() => start('delete')}
           isLarge

@@ -4,7 +4,8 @@ import { Link } from 'wouter';
 import type { ListedJob, Operations } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useRefusal, useWho } from '../../../api/session.ts';
+import { useAllows } from '../../../api/offers.ts';
+import { useWho } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Confirm } from '../../../components/confirm.tsx';
 import { copyText } from '../../../components/copy-text.ts';
@@ -30,7 +31,7 @@ export function Inbound({ job }: { readonly job: ListedJob }) {
   const { name } = job;
   const isHeartbeat = job.heartbeat !== undefined;
   const who = useWho();
-  const maySeeUrl = useRefusal('operator', name) === null;
+  const maySeeUrl = useAllows(name, 'edit');
   const { answer, error } = useLiveQuery(
     'GET /v1/jobs/{job}/inbound',
     {},
@@ -47,7 +48,7 @@ export function Inbound({ job }: { readonly job: ListedJob }) {
       </div>
       <Problem error={error?.message ?? null} />
       {arrivals !== undefined && isHeartbeat && <Pings {...arrivals} />}
-      {!maySeeUrl && <p className="quiet">Only operators of this job can see its URL.</p>}
+      {maySeeUrl === false && <p className="quiet">Only operators of this job can see its URL.</p>}
       {maySeeUrl && who !== null && arrivals !== undefined && <Url job={job} isNew={arrivals.last_ping === null} />}
       {arrivals?.requests.length === 0 && !isHeartbeat && <p className="quiet">No recent deliveries.</p>}
       {arrivals !== undefined && arrivals.requests.length > 0 && (
@@ -90,7 +91,13 @@ function Url({ job: { name, schedule, heartbeat }, isNew }: { readonly job: List
       <div className="copied-text">
         <code className="command">{url}</code>
         <Copy key={url} label="Copy URL" text={url} />
-        <ActionButton job={name} className="button" disabled={replacing.isBusy} onClick={() => setAsking(true)}>
+        <ActionButton
+          job={name}
+          action="edit"
+          className="button"
+          disabled={replacing.isBusy}
+          onClick={() => setAsking(true)}
+        >
           Replace URL…
         </ActionButton>
       </div>

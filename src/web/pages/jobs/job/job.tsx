@@ -5,10 +5,9 @@ import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
 import { selectorOf } from '../../../../state/nodes/node-selector.ts';
 import { bindingTag } from '../../../../state/nodes/targets.ts';
 import { type ApiError, request } from '../../../api/client.ts';
-import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
+import { allows } from '../../../api/offers.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
-import { useRefusal } from '../../../api/session.ts';
 import { useNodeMatches } from '../../../api/targets.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
@@ -26,7 +25,6 @@ import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../..
 import { countOnline } from '../../../format/run-on.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { hostNames } from '../../crontabs/groups.ts';
-import { runOrAsk } from '../../reruns/run-now.tsx';
 import { ConfirmDeletion } from '../list/confirm-deletion.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
@@ -65,7 +63,7 @@ export default function JobPage() {
     { health: true },
     {
       path: { job: name },
-      concerns: ({ job, topic }) => job === definingJob(name) && topic !== 'execution',
+      concerns: ({ job, topic }) => topic === 'pause' || (job === definingJob(name) && topic !== 'execution'),
       restMs: 500,
     },
   );
@@ -97,16 +95,15 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const isWhole = useDeferredValue(true, false);
   const runWith = (): void => setParameters({ with: '' }, { replace: true });
   const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
-  const mayRun = useRefusal('runner', name) === null && allows(job, 'run');
-  const mayChange = useRefusal('operator', name) === null;
+  const mayRun = allows(job, 'run');
   const start = (kind: ActionKind): void => {
     if (kind === 'delete') setDeleting(true);
-    else if (kind === 'run') runOrAsk(job, needsValues(job) ? runWith : () => void act(kind, [name]).then(renew));
+    else if (kind === 'run' && needsValues(job)) runWith();
     else void act(kind, [name]).then(renew);
   };
   useKeys({
     r: () => mayRun && start('run'),
-    e: () => mayChange && navigate(`${jobPath(definingJob(name))}/edit`),
+    e: () => allows(job, 'edit') && navigate(`${jobPath(definingJob(name))}/edit`),
   });
   const state = jobState({
     ...job,
@@ -151,7 +148,6 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       {isDeleting && (
         <ConfirmDeletion
           names={[name]}
-          loaded={[job]}
           onClose={() => setDeleting(false)}
           onConfirm={() => void act('delete', [name])}
         />
@@ -238,7 +234,7 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
     <>
       {!isLoaded &&
         (error === null ? <Loading className="" /> : <Problem error={`Couldn't load the runs: ${error.message}`} />)}
-      {isLoaded && run === undefined && allows(job, 'run') && (
+      {isLoaded && run === undefined && job.heartbeat === undefined && (
         <div className="card flush">
           <Nothing
             icon="runs"
@@ -365,7 +361,7 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
   const { name, paused_nodes: nodes } = job;
   const failures = job.paused_after_failures ?? (nodes && job.pause_after_failures);
   const where = nodes === undefined ? '' : ` on ${countText(nodes, 'node')}`;
-  const mayResume = useRefusal('operator', name) === null;
+
   const { attempt, error } = useAttempt();
   if (failures == null || job.disabled) return null;
   const resume = (): void =>
@@ -376,7 +372,7 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
   return (
     <Notice
       title={`The schedule is paused${where} after ${countText(failures, 'failure')} in a row.`}
-      {...(mayResume ? { action: { label: 'Resume', run: resume } } : {})}
+      {...(allows(job, 'edit') ? { action: { label: 'Resume', run: resume } } : {})}
     >
       {error ?? 'It also resumes when a manual run succeeds.'}
     </Notice>

@@ -2,7 +2,6 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
-import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { DueTimes, ZoneWords } from '../../../components/due-times.tsx';
@@ -83,7 +82,7 @@ interface SkipProps {
 function SkipNext({ job, next, renew }: SkipProps) {
   const { name } = job;
   const { attempt, error, isBusy } = useAttempt();
-  const pause = pauseOf(usePauses(), job);
+  const { pause } = job;
   const isPaused = pause !== undefined && Date.parse(pause.until) > Date.parse(next);
   const isSkipped = job.skips_next === true;
   const toggle = async (): Promise<void> => {
@@ -94,7 +93,8 @@ function SkipNext({ job, next, renew }: SkipProps) {
   return (
     <>
       <ActionButton
-        job={name}
+        of={job}
+        action="skip"
         className="button plain"
         disabled={isBusy || (isPaused && !isSkipped)}
         onClick={() => void attempt(toggle)}

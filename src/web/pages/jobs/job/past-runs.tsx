@@ -3,9 +3,10 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { describeBackfill } from '../../../../common/backfill-counts.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useAllows } from '../../../api/offers.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+import { backfillWords } from '../../../format/waiting.ts';
 
 const pollMs = 3_000;
 
@@ -25,11 +26,12 @@ export function PastRuns({ name }: { readonly name: string }) {
 interface Props {
   readonly name: string;
   readonly underWay: NonNullable<Operations['GET /v1/jobs/{job}/backfill']['answer']['under_way']>;
+
   readonly renew: () => void;
 }
 
 function Progress({ name, underWay, renew }: Props) {
-  const mayStop = useRefusal('runner', name) === null;
+  const mayStop = useAllows(name, 'stop');
   const { attempt, error } = useAttempt();
   // No event reports that someone else has cancelled the backfill.
   useEffect(() => {
@@ -45,7 +47,7 @@ function Progress({ name, underWay, renew }: Props) {
       isBad={error !== null}
       {...(underWay.left > 0 && mayStop ? { action: { label: 'Cancel waiting runs', run: stop } } : {})}
     >
-      {describeBackfill(underWay)}.{error !== null && ` Not cancelled: ${error}`}
+      {backfillWords(underWay)}.{error !== null && ` Not cancelled: ${error}`}
     </Notice>
   );
 }

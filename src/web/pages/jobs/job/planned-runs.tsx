@@ -1,14 +1,11 @@
 import { useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import type { PlannedRun } from '../../../../../dist/api-types.d.ts';
-import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useRefusal } from '../../../api/session.ts';
 import { Problem, Select } from '../../../components/dialog-parts.tsx';
 import { RetryNow } from '../../../components/retry-now.tsx';
 import { SearchField } from '../../../components/search-field.tsx';
 import { State } from '../../../components/state.tsx';
-import { useAttempt } from '../../../components/use-attempt.ts';
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { withParameters } from '../../../format/address.ts';
 import { countText, locale, pairTexts } from '../../../format/formats.ts';
@@ -16,6 +13,7 @@ import { plannedRunPath } from '../../../format/job-state.ts';
 import { shownPhase } from '../../../format/planned-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { Pages, pageLength } from '../../runs/list/pages.tsx';
+import { CancelPlan } from '../../runs/run/planned-actions.tsx';
 
 const route = 'GET /v1/jobs/{job}/planned-runs';
 
@@ -57,7 +55,7 @@ export function PlannedRuns({ name }: { readonly name: string }) {
     <section className="card" aria-labelledby="planned-runs">
       <div className="section-head">
         <h2 id="planned-runs">Planned runs</h2>
-        {phase === null && <span className="quiet">{total.toLocaleString(locale)}</span>}
+        {phase === null && next.answer !== undefined && <span className="quiet">{total.toLocaleString(locale)}</span>}
       </div>
       <div className="planned-filters">
         <SearchField
@@ -74,7 +72,7 @@ export function PlannedRuns({ name }: { readonly name: string }) {
       {phase === null ? (
         <>
           <Rows runs={next.answer?.body ?? []} renew={next.renew} />
-          {total === 0 && <p className="quiet">No run is planned for later.</p>}
+          {next.answer?.total === 0 && <p className="quiet">No run is planned for later.</p>}
           <Pages page={page} total={total} show={setPage} />
           <Problem error={next.error?.message ?? null} />
         </>
@@ -145,33 +143,22 @@ function Found({ job, phase, prefix }: { readonly job: string; readonly phase: P
 }
 
 function Rows({ runs, renew }: { readonly runs: readonly PlannedRun[]; readonly renew: () => void }) {
-  const { attempt, error } = useAttempt();
-  const mayCancel = useRefusal('runner', runs[0]?.job) === null;
-  const cancel = ({ job, id }: PlannedRun): void =>
-    attempt(() => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job, run: id } }).then(renew));
   return (
-    <>
-      <ul className="planned-runs">
-        {runs.map((run) => (
-          <li key={run.id}>
-            <State {...shownPhase(run)} iconOnly />
-            <span className="quiet">
-              <Link className="link" href={plannedRunPath(run.job, run.id)}>
-                {run.id}
-              </Link>{' '}
-              {detailsOf(run)}
-            </span>
-            <span>{whenWords(Date.parse(run.at))}</span>
-            {mayCancel && run.state === 'planned' && (
-              <button className="row-button link" type="button" onClick={() => cancel(run)}>
-                Cancel<span className="only-reader">: {run.id}</span>
-              </button>
-            )}
-          </li>
-        ))}
-      </ul>
-      <Problem error={error} />
-    </>
+    <ul className="planned-runs">
+      {runs.map((run) => (
+        <li key={run.id}>
+          <State {...shownPhase(run)} iconOnly />
+          <span className="quiet">
+            <Link className="link" href={plannedRunPath(run.job, run.id)}>
+              {run.id}
+            </Link>{' '}
+            {detailsOf(run)}
+          </span>
+          <span>{whenWords(Date.parse(run.at))}</span>
+          {run.state === 'planned' && <CancelPlan plan={run} renew={renew} className="row-button link" />}
+        </li>
+      ))}
+    </ul>
   );
 }
 

@@ -141,8 +141,8 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
               <td className="only-wide number">
                 {(run.state === 'running' || run.next_attempt !== undefined) && (
                   <ActionButton
-                    needs="runner"
                     job={run.job_name}
+                    action="stop"
                     className="row-button link"
                     onClick={() => askToStop(run)}
                   >

@@ -1,4 +1,5 @@
 import type { ListedJob, Operations } from '../../../../../dist/api-types.d.ts';
+import { allows } from '../../../api/offers.ts';
 import { countText } from '../../../format/formats.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { RerunButton, rerunLabel, useAskedFor } from '../../reruns/not-repeated.tsx';
@@ -31,10 +32,10 @@ export function Repair({ job, undone }: { readonly job: ListedJob; readonly undo
   const label = rerunLabel({ ...undone, total: undone.total + undone.earlier });
   const due = dueTime === undefined ? undefined : { job: name, scheduled_at: dueTime, id: '' };
   const run = label === null ? due : undone.runs[0];
-  if (run === undefined) return null;
+  if (run === undefined || !allows(job, 'rerun')) return null;
   const isSingle = label === null || undone.total === 1;
   return (
-    <RerunButton asked={isSingle ? { runs: [run] } : all} job={name} className="button main">
+    <RerunButton asked={isSingle ? { runs: [run] } : all} className="button main">
       {isSingle ? `Rerun ${timeOfDay(run.scheduled_at)}` : label}
     </RerunButton>
   );

@@ -3,7 +3,7 @@ import { useHistoryState } from 'wouter/use-browser-location';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { ignoredLineNote } from '../../../../state/jobs/spelling/script-notes.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useAllows } from '../../../api/offers.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { capital } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
@@ -17,7 +17,7 @@ const pollMs = 10_000;
 export function Warnings({ job }: { readonly job: Job }) {
   const { name } = job;
   const [, navigate] = useLocation();
-  const mayEdit = useRefusal('operator', name) === null;
+  const mayEdit = useAllows(name, 'edit');
   const { answer } = useLiveQuery(
     'GET /v1/jobs/{job}/warnings',
     {},

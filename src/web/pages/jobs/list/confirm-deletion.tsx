@@ -1,26 +1,30 @@
-import type { ListedJob } from '../../../../../dist/api-types.d.ts';
-import { Confirm } from '../../../components/confirm.tsx';
+import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { request } from '../../../api/client.ts';
+import { usePlan } from '../../../api/plans.ts';
+import { Confirm, Consequences } from '../../../components/confirm.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
 import { countText } from '../../../format/formats.ts';
+import { hostNames } from '../../crontabs/groups.ts';
 
 interface Props {
   readonly names: readonly string[];
-  /** A long list has only loaded some of its jobs. */
-  readonly loaded: readonly ListedJob[];
   readonly onConfirm: () => void;
   readonly onClose: () => void;
 }
 
+type Plan = Operations['POST /v1/deletion-plans']['answer'];
+
 const NAMED_JOBS = 5;
 
-const owedRunsOf = ({ not_repeated: listed = 0, waiting_deliveries: waiting = 0 }: ListedJob): number =>
-  listed + waiting;
+const withChildren = (plan: Plan) => plan.filter(({ children }) => children.length > 0);
 
-export function ConfirmDeletion({ names, loaded, onConfirm, onClose }: Props) {
+export function ConfirmDeletion({ names, onConfirm, onClose }: Props) {
   const isOne = names.length === 1;
   const count = countText(names.length, 'job');
-  const selected = new Set(names);
-  const known = loaded.filter(({ name }) => selected.has(name));
-  const owing = known.filter((job) => owedRunsOf(job) > 0);
+  const plan = usePlan(
+    ['deletion', names],
+    async (signal) => (await request('POST /v1/deletion-plans', { body: { names: [...names] }, signal })).body,
+  );
   return (
     <Confirm
       title={`Delete ${isOne ? names[0] : count}?`}
@@ -28,24 +32,37 @@ export function ConfirmDeletion({ names, loaded, onConfirm, onClose }: Props) {
       onConfirm={onConfirm}
       onClose={onClose}
     >
-      {owing.slice(0, NAMED_JOBS).map((job) => (
-        <p key={job.name}>
+      <Consequences of={plan} isRefusal={(jobs) => withChildren(jobs).length === names.length}>
+        {(jobs) => <Losses plan={jobs} total={names.length} />}
+      </Consequences>
+    </Confirm>
+  );
+}
+
+function Losses({ plan, total }: { readonly plan: Plan; readonly total: number }) {
+  const kept = withChildren(plan);
+  const owing = plan.filter((one) => !kept.includes(one));
+  return (
+    <>
+      {kept.slice(0, NAMED_JOBS).map(({ job, children }) => (
+        <Problem key={job} error={`${job} can't be deleted while other jobs run after it: ${hostNames(children)}.`} />
+      ))}
+      {owing.slice(0, NAMED_JOBS).map(({ job, not_done: runs }) => (
+        <p key={job}>
           <b>
-            {job.name} has {countText(owedRunsOf(job), 'run')} not done.
+            {job} has {countText(runs, 'run')} not done.
           </b>
         </p>
       ))}
       {owing.length > NAMED_JOBS && (
         <p>{countText(owing.length - NAMED_JOBS, 'more job has', 'more jobs have')} runs that are not done.</p>
       )}
-      {known.length < names.length && (
-        <p>Selected jobs that the list hasn't shown yet may have runs that are not done.</p>
+      {kept.length < total && (
+        <p>
+          You can restore the {total === 1 ? 'job' : 'jobs'} {owing.length > 0 && ' and the work that is not done'}{' '}
+          under Activity, with the stored runs and their output. Active runs continue.
+        </p>
       )}
-      <p>
-        You can restore the {isOne ? 'job' : 'jobs'}
-        {owing.length > 0 && ' and the work that is not done'} under Activity, with the stored runs and their output.
-        Active runs continue.
-      </p>
-    </Confirm>
+    </>
   );
 }

@@ -2,7 +2,8 @@ import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useLocation } from 'wouter';
 import { addressOf, request } from '../../../api/client.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useMay } from '../../../api/offers.ts';
+import { useWho } from '../../../api/session.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -17,10 +18,12 @@ const command = `curl ${addressOf('POST /v1/jobs').replace(/^http:\/\//, '')} -d
 /** Shown if there are no jobs yet. Explains how to start. */
 export function Empty() {
   const client = useQueryClient();
-  const mayCreate = useRefusal('operator') === null;
-  const mayImport = useRefusal('admin') === null;
+  const mayCreate = useMay('POST /v1/jobs');
+  const mayImport = useMay('POST /v1/restore');
   const { attempt, error } = useAttempt();
   const create = (work: () => Promise<unknown>): void => attempt(() => work().then(() => client.invalidateQueries()));
+  const name = `${useWho()?.jobs ?? ''}${hello.name}`;
+  if (mayCreate === undefined) return null;
   if (!mayCreate) {
     return (
       <div className="card flush">
@@ -41,15 +44,15 @@ export function Empty() {
           <section>
             <h3>Start with an example</h3>
             <p className="quiet">
-              Creates <b>hello</b>, which prints a line every 10 seconds. You can change or delete it at any time.
+              Creates <b>{name}</b>, which prints a line every 10 seconds. You can change or delete it at any time.
             </p>
             <button
               className="button"
               type="button"
-              onClick={() => create(() => request('POST /v1/jobs', { body: hello }))}
+              onClick={() => create(() => request('POST /v1/jobs', { body: { ...hello, name } }))}
             >
               <Icon name="run" />
-              Create hello
+              Create {name}
             </button>
           </section>
           <section>

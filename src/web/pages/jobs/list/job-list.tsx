@@ -8,7 +8,6 @@ import {
   useSyncExternalStore,
 } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
-import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { useNodeMatchesOf, usePlacement } from '../../../api/targets.ts';
 import { countText } from '../../../format/formats.ts';
 import { placeOf } from '../../../format/place.ts';
@@ -68,7 +67,7 @@ function blocksAround(rows: readonly { readonly index: number }[]): readonly num
 export function JobList(props: Props) {
   const { total, groups, jobAt, onSeen, selected, isSelectable, actions, handle } = props;
   const box = useRef<HTMLElement>(null);
-  const pauses = usePauses();
+
   const isNarrow = useSyncExternalStore(watchWidth, () => narrow.matches);
   const placement = usePlacement();
   const bands = bandsOf(groups, total);
@@ -159,7 +158,6 @@ export function JobList(props: Props) {
                 isSelectable={isSelectable}
                 hasNoNode={job.tags !== null && matches?.ready.count === 0}
                 place={placement === null || matches === undefined ? '' : placeOf(job, matches, placement)}
-                pausedUntil={pauseOf(pauses, job)?.until ?? null}
                 actions={actions}
               />,
             ];

@@ -1,23 +1,20 @@
 import { Menu, MenuButton, MenuItem, MenuProvider, MenuSeparator } from '@ariakit/react';
 import { useLayoutEffect, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
-import { isInstanceName } from '../../../../state/jobs/instances/names.ts';
-import { useRefusal } from '../../../api/session.ts';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import type { JobAction } from '../../../api/offers.ts';
+import { allows } from '../../../api/offers.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { activityPath, jobPath, whyPath } from '../../../format/job-state.ts';
 
+/** Lists leave out the optional actions. */
 interface Props {
-  readonly name: string;
+  readonly job: ListedJob;
   readonly onDelete: () => void;
-  /** Undefined in lists, and if the job is disabled. */
-  readonly onDisable?: (() => void) | undefined;
-  /** Opens the dialog to pause the job. Undefined in lists, and if the job is disabled. */
-  readonly onPause?: (() => void) | undefined;
-  /** Opens the dialog to run the job with options. */
-  readonly onRunWith?: (() => void) | undefined;
-  /** Opens the dialog for a backfill. Undefined if the job has no schedule. */
-  readonly onBackfill?: (() => void) | undefined;
-  /** Opens the dialog to rename the job. Undefined in lists. */
+  readonly onDisable?: () => void;
+  readonly onPause?: () => void;
+  readonly onRunWith?: () => void;
+  readonly onBackfill?: () => void;
   readonly onRename?: () => void;
   /** Whether the menu is next to other buttons on a page, and not in a table row. */
   readonly isLarge?: boolean;
@@ -35,7 +32,7 @@ export function JobMenu(props: Props) {
     <button
       type="button"
       className={buttonClass(props)}
-      aria-label={`More for ${props.name}`}
+      aria-label={`More for ${props.job.name}`}
       aria-haspopup="menu"
       aria-expanded={false}
       title="More"
@@ -50,10 +47,9 @@ export function JobMenu(props: Props) {
 const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain');
 
 function OpenedMenu(props: Props) {
-  const { name, onDelete, onDisable, onPause, onRunWith, onBackfill, onRename, isLarge = false } = props;
+  const { job, onDelete, onDisable, onPause, onRunWith, onBackfill, onRename, isLarge = false } = props;
   const [, navigate] = useLocation();
-  const mayChange = useRefusal('operator', name) === null && !isInstanceName(name);
-  const mayRun = useRefusal('runner', name) === null;
+  const { name } = job;
   const path = jobPath(name);
   const button = useRef<HTMLButtonElement>(null);
   /**
@@ -70,6 +66,13 @@ function OpenedMenu(props: Props) {
     button.current?.focus();
     button.current?.click();
   }, []);
+  const item = (action: JobAction, label: string, open: (() => void) | undefined) =>
+    allows(job, action) &&
+    open !== undefined && (
+      <MenuItem className={action === 'delete' ? 'menu-item failed' : 'menu-item'} onClick={() => fromButton(open)}>
+        {label}
+      </MenuItem>
+    );
   return (
     <MenuProvider placement="bottom-end">
       <MenuButton ref={button} className={buttonClass(props)} aria-label={`More for ${name}`} title="More">
@@ -77,53 +80,21 @@ function OpenedMenu(props: Props) {
       </MenuButton>
       {/* In a list, the menu has to be rendered outside of its row, where it would be cut off. */}
       <Menu className="menu" gutter={4} portal={!isLarge} unmountOnHide>
-        {mayChange && !isLarge && (
-          <MenuItem className="menu-item" onClick={() => navigate(`${path}/edit`)}>
-            Edit
-          </MenuItem>
-        )}
-        {mayRun && onRunWith !== undefined && (
-          <MenuItem className="menu-item" onClick={() => fromButton(onRunWith)}>
-            Run with options…
-          </MenuItem>
-        )}
-        {mayRun && onBackfill !== undefined && (
-          <MenuItem className="menu-item" onClick={() => fromButton(onBackfill)}>
-            Backfill…
-          </MenuItem>
-        )}
+        {!isLarge && item('edit', 'Edit', () => navigate(`${path}/edit`))}
+        {item('run', 'Run with options…', onRunWith)}
+        {item('backfill', 'Backfill…', onBackfill)}
         <MenuItem className="menu-item" onClick={() => navigate(whyPath(name))}>
           Why didn't it run?
         </MenuItem>
         <MenuItem className="menu-item" onClick={() => navigate(activityPath(name))}>
           Activity
         </MenuItem>
-        {mayChange && (
-          <>
-            <MenuItem className="menu-item" onClick={() => navigate(`/new?from=${encodeURIComponent(name)}`)}>
-              Duplicate
-            </MenuItem>
-            {onRename !== undefined && (
-              <MenuItem className="menu-item" onClick={() => fromButton(onRename)}>
-                Rename…
-              </MenuItem>
-            )}
-            <MenuSeparator className="menu-line" />
-            {onPause !== undefined && (
-              <MenuItem className="menu-item" onClick={() => fromButton(onPause)}>
-                Pause…
-              </MenuItem>
-            )}
-            {onDisable !== undefined && (
-              <MenuItem className="menu-item" onClick={onDisable}>
-                Disable
-              </MenuItem>
-            )}
-            <MenuItem className="menu-item failed" onClick={() => fromButton(onDelete)}>
-              Delete…
-            </MenuItem>
-          </>
-        )}
+        {item('rename', 'Duplicate', () => navigate(`/new?from=${encodeURIComponent(name)}`))}
+        {item('rename', 'Rename…', onRename)}
+        {allows(job, 'delete') && <MenuSeparator className="menu-line" />}
+        {item('pause', 'Pause…', onPause)}
+        {item('disable', 'Disable', onDisable)}
+        {item('delete', 'Delete…', onDelete)}
       </Menu>
     </MenuProvider>
   );

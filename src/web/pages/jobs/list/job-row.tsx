@@ -4,9 +4,8 @@ import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { uiBase } from '../../../api/client.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
-import { allows } from '../../../api/job-actions.ts';
 import { useStartInHours } from '../../../api/next-start.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { allows } from '../../../api/offers.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { RunStrip } from '../../../components/run-strip.tsx';
@@ -42,8 +41,7 @@ interface Props {
   readonly hasNoNode: boolean;
   /** Where the job runs, in words. */
   readonly place: string;
-  /** End of the pause that applies to the job's schedule. Null if it isn't paused. */
-  readonly pausedUntil: string | null;
+
   readonly actions: RowActions;
 }
 
@@ -87,7 +85,7 @@ export const JobRow = memo(function JobRow(props: Props) {
 /** Shows how many runs of the job are not done. A click shows the plan of their rerun. */
 function Unrepeated({ job, count }: { readonly job: ListedJob; readonly count: number }) {
   const { name } = job;
-  const mayRun = useRefusal('runner', name) === null && allows(job, 'rerun');
+  const mayRun = allows(job, 'rerun');
   const words = `${countText(count, 'run')} not done`;
   const label = `${count.toLocaleString(locale)} not done`;
   return (
@@ -129,7 +127,7 @@ function NameLink({ name, children }: { readonly name: string; readonly children
   );
 }
 
-function Details({ job, hasNoNode, place, pausedUntil, actions }: Props) {
+function Details({ job, hasNoNode, place, actions }: Props) {
   const { name, runs = [], missed_runs: missed = [] } = job;
   const took = runs[0]?.duration_ms === undefined || runs[0].state === 'lost' ? '' : shownRun(runs[0], roughly).took;
   const history = job.per_node === true ? [] : historyOf(runs, missed, shownRuns);
@@ -153,27 +151,26 @@ function Details({ job, hasNoNode, place, pausedUntil, actions }: Props) {
         {took && <span className="only-broad quiet"> · {took}</span>}
       </td>
       <td className="cell-next">
-        <NextRun job={job} hasNoNode={hasNoNode} pausedUntil={pausedUntil} />
+        <NextRun job={job} hasNoNode={hasNoNode} />
       </td>
       <td className="only-wide only-broad quiet" title={job.owner}>
         {job.owner}
       </td>
       <td className="only-wide only-broad cell-actions">
         <span className="actions">
-          {allows(job, 'run') && (
-            <ActionButton
-              needs="runner"
-              job={name}
-              className="button square plain"
-              aria-label={`Run ${name} now`}
-              title="Run now"
-              onClick={() => actions.run(job)}
-            >
-              <Icon name="run" />
-            </ActionButton>
-          )}
           <ActionButton
-            job={name}
+            of={job}
+            action="run"
+            className="button square plain"
+            aria-label={`Run ${name} now`}
+            title="Run now"
+            onClick={() => actions.run(job)}
+          >
+            <Icon name="run" />
+          </ActionButton>{' '}
+          <ActionButton
+            of={job}
+            action={job.disabled ? 'enable' : 'disable'}
             className="button square plain"
             aria-label={`${job.disabled ? 'Enable' : 'Disable'} ${name}`}
             title={job.disabled ? 'Enable' : 'Disable'}
@@ -181,7 +178,7 @@ function Details({ job, hasNoNode, place, pausedUntil, actions }: Props) {
           >
             <Icon name={job.disabled ? 'enable' : 'disabled'} />
           </ActionButton>
-          <JobMenu name={name} onDelete={() => actions.remove(job)} />
+          <JobMenu job={job} onDelete={() => actions.remove(job)} />
         </span>
       </td>
     </>
@@ -206,13 +203,13 @@ function SoFar({ sinceMs }: { readonly sinceMs: number }) {
   return <span className="running">{roughly(Math.floor(ranMs / 1_000) * 1_000)} so far</span>;
 }
 
-function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode' | 'pausedUntil'>) {
+function NextRun({ job, hasNoNode }: Pick<Props, 'job' | 'hasNoNode'>) {
   if (job.isGone) return <span className="quiet">no longer listed</span>;
   if (job.disabled) return <span className="quiet">disabled</span>;
-  if (pausedUntil !== null || nextRun(job).type === 'paused') {
+  if (job.pause !== undefined || nextRun(job).type === 'paused') {
     const failures = `after ${countText(job.paused_after_failures ?? 0, 'failure')} in a row`;
     return (
-      <span title={`Paused ${pausedUntil === null ? failures : `until ${timeOfDay(pausedUntil)}`}`}>
+      <span title={`Paused ${job.pause === undefined ? failures : `until ${timeOfDay(job.pause.until)}`}`}>
         <State state="paused" label="paused" />
       </span>
     );

@@ -2,8 +2,9 @@ import { lazy, Suspense, startTransition, useCallback, useMemo, useRef, useState
 import { Link } from 'wouter';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { everyJob, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
+import { allows, useMay } from '../../../api/offers.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
-import { useRefusal, useWho } from '../../../api/session.ts';
+import { useWho } from '../../../api/session.ts';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -16,7 +17,6 @@ import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { useAttentionCounts } from '../../problems/count.tsx';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
-import { runOrAsk } from '../../reruns/run-now.tsx';
 import { dialog } from '../../reruns/start.ts';
 import { ConfirmDeletion } from './confirm-deletion.tsx';
 import { Empty } from './empty.tsx';
@@ -60,17 +60,18 @@ export function Jobs() {
   const everySelected = selection.isWholeList && !listed.isPrevious ? selectionOf(filter) : null;
   const unrepeated = filter.work === 'not_repeated' && total !== 0 ? selectionOf({ ...filter, work: null }) : null;
   const prefix = listedPrefix(useWho());
-  const mayChange = useRefusal('operator') === null;
-  const mayRun = useRefusal('runner') === null;
+  const mayChange = useMay('POST /v1/bulk-changes/preview') === true;
+  const mayRun = useMay('POST /v1/bulk-changes') === true;
 
   const selectionFor = (jobs: readonly string[]) => (jobs.length === selection.names.size ? everySelected : null);
 
   const start = (kind: ActionKind, jobs: readonly string[]): void => {
     if (!(kind === 'run' ? mayRun : mayChange)) return;
     const only = jobs.length === 1 ? loaded().find(({ name }) => name === jobs[0]) : undefined;
+    if (only !== undefined && !allows(only, kind === 'change' ? 'edit' : kind)) return;
     if (kind === 'delete') setToDelete(jobs);
     else if (kind === 'change') setToChange(jobs);
-    else if (kind === 'run' && only !== undefined) runOrAsk(only, () => void act(kind, jobs));
+    else if (kind === 'run' && only !== undefined) void act(kind, jobs);
     else if (kind === 'run' && jobs.length <= bulkChangeNames)
       dialog.ask({ runs: jobs.map((job) => ({ job })), startNew: (names) => void act('run', names) });
     else void act(kind, jobs, { selection: selectionFor(jobs) });
@@ -177,7 +178,6 @@ export function Jobs() {
       {toDelete !== null && (
         <ConfirmDeletion
           names={toDelete}
-          loaded={loaded()}
           onConfirm={() => {
             selection.clear();
             void act('delete', toDelete);

@@ -1,7 +1,7 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import type { StartedRuns } from '../../../api/active-runs.ts';
 import { type BulkChange, changeWords } from '../../../api/bulk-changes.ts';
-import { useRefusal } from '../../../api/session.ts';
+import { useMay } from '../../../api/offers.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon, type IconName } from '../../../components/icon.tsx';
 import { locale } from '../../../format/formats.ts';
@@ -114,7 +114,7 @@ interface ActionsProps extends Props {
 
 function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps) {
   const { names, isAnyDisabled, isAnyEnabled, selectAll, clear } = selection;
-  const mayChange = useRefusal('operator') === null;
+  const mayChange = useMay('POST /v1/bulk-changes/preview');
   const stopAll = () => stop({ jobs: [...names] });
   const act = (kind: ActionKind) => () => start(kind, [...names]);
   const isUseful: Readonly<Partial<Record<ActionKind, boolean>>> = { enable: isAnyDisabled, disable: isAnyEnabled };
@@ -128,17 +128,17 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
       )}
       <span className="push" />
       {selection.isAnyRunnable && (
-        <ActionButton needs="runner" className="button" onClick={act('run')}>
+        <ActionButton route="POST /v1/bulk-changes" className="button" onClick={act('run')}>
           <Icon name="run" />
           Run
         </ActionButton>
       )}
       {canStop && (
-        <ActionButton needs="runner" className="button only-wide" onClick={stopAll}>
+        <ActionButton route="POST /v1/bulk-changes" className="button only-wide" onClick={stopAll}>
           Stop…
         </ActionButton>
       )}
-      <ActionButton className="button" onClick={pause}>
+      <ActionButton route="POST /v1/schedule-pauses" className="button" onClick={pause}>
         <Icon name="paused" />
         Pause…
       </ActionButton>

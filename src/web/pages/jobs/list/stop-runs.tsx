@@ -1,10 +1,9 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
-import { useQuery } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { type ActiveRun, jobWords, type StartedRuns, startedIn } from '../../../api/active-runs.ts';
 import { messageOf } from '../../../api/client.ts';
-import { refusalOf, useWho } from '../../../api/session.ts';
-import { loadActiveRuns, type StopResult, stopRuns } from '../../../api/stop-runs.ts';
+import { usePlan } from '../../../api/plans.ts';
+import { loadActiveRuns, type StopResult, stopRuns, useActiveCount } from '../../../api/stop-runs.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { JobNames } from '../../../components/job-names.tsx';
@@ -18,10 +17,7 @@ export interface RunChoice {
   readonly started?: StartedRuns;
 }
 
-/**
- * How often the active runs are loaded, in ms. The first time is also this long after the start, because the server
- * caches long lists for a short time.
- */
+/** How often the active runs are loaded, in ms. */
 const pollMs = 2_000;
 
 interface StartedProps {
@@ -31,14 +27,8 @@ interface StartedProps {
 
 /** Shows how many of the runs that the user has started together have ended, and offers to stop the others. */
 export function StartedProgress({ started, stop }: StartedProps) {
-  const { id, jobs, total } = started;
-  const { data: active } = useQuery({
-    queryKey: ['started runs', id],
-    queryFn: async ({ signal }) => startedIn(await loadActiveRuns(jobs, signal), started).length,
-    initialData: null,
-    staleTime: pollMs,
-    refetchInterval: pollMs,
-  });
+  const { jobs, total } = started;
+  const active = useActiveCount(started);
   return (
     <>
       <span role="status">
@@ -46,7 +36,7 @@ export function StartedProgress({ started, stop }: StartedProps) {
         {countText(total, 'run')} {active === null ? 'started' : 'finished'}
       </span>
       {active !== 0 && (
-        <ActionButton needs="runner" className="button" onClick={() => stop({ jobs, started })}>
+        <ActionButton route="POST /v1/bulk-changes" className="button" onClick={() => stop({ jobs, started })}>
           Stop…
         </ActionButton>
       )}
@@ -61,20 +51,17 @@ interface DialogProps {
 
 /** Shows which runs will be stopped, stops them if the user confirms it, and waits for their end. */
 export function StopRuns({ choice: { jobs, started }, onClose }: DialogProps) {
-  const who = useWho();
   const close = useRef<HTMLButtonElement>(null);
   const [stopping, setStopping] = useState<readonly ActiveRun[] | null>(null);
   const [ended, setEnded] = useState(0);
   const [result, setResult] = useState<StopResult | null>(null);
   const { attempt, error } = useAttempt();
-  const { data, error: loadingError } = useQuery({
-    queryKey: ['runs to stop', jobs, started?.id],
-    queryFn: ({ signal }) => loadActiveRuns(jobs, signal),
-    gcTime: 0,
-    refetchInterval: ({ state }) => (state.data?.length === 0 ? pollMs : false),
-  });
-  const allowed = (data ?? []).filter(({ job }) => refusalOf(who, 'runner', job) === null);
-  const active = started === undefined ? allowed : startedIn(allowed, started);
+  const { plan: data, error: loadingError } = usePlan(
+    ['runs to stop', jobs],
+    (signal) => loadActiveRuns(jobs, signal),
+    { pollMs },
+  );
+  const active = started === undefined ? (data ?? []) : startedIn(data ?? [], started);
   const runs = stopping ?? active;
   const stop = (): void => {
     // The button that has the focus disappears.

@@ -1,6 +1,5 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { RecentExecution, RunInput } from '../../../../../dist/api-types.d.ts';
 import type { StartedRuns } from '../../../api/active-runs.ts';
 import {
   type BulkChange,
@@ -10,15 +9,13 @@ import {
   participleOf,
   undoChange,
 } from '../../../api/bulk-changes.ts';
-import { codeOf, messageOf, request } from '../../../api/client.ts';
+import { codeOf, messageOf } from '../../../api/client.ts';
 import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
-import { rerunFailedNodes, runAfterAsking } from '../../../components/run-obstacles.tsx';
+import { runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { locale } from '../../../format/formats.ts';
-import { runOrAskIfChild } from '../../reruns/run-now.tsx';
-import { type RunToStart, rerunOrAsk } from '../../reruns/start.ts';
 import { type JobPage, LISTED, without } from './steady-order.ts';
 
 export interface Doing {
@@ -41,7 +38,7 @@ export interface Refused {
 
 const verbs = {
   run: 'Running',
-  runFailed: 'Running',
+
   enable: 'Enabling',
   disable: 'Disabling',
   delete: 'Deleting',
@@ -51,8 +48,6 @@ const verbs = {
 export type ActionKind = keyof typeof verbs;
 
 interface ActionDetails {
-  /** Parameters and other input for the run of a single job. */
-  readonly input?: RunInput | undefined;
   /**
    * Conditions that match exactly the jobs of the action. They are sent to the server if there are too many jobs to list
    * their names in a request.
@@ -81,8 +76,7 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
   const [undoable, setUndoable] = useState(lastChange);
   /** The runs that the latest action has started, if it was for several jobs. */
   const [started, setStarted] = useState<StartedRuns | null>(null);
-  /** Whether an action is in progress. Meanwhile, buttons are disabled, so that another click doesn't start a second run. */
-  const [isBusy, setBusy] = useState(false);
+
   /** Requests a bulk change and shows its progress until it is complete. */
   const follow = async (
     { verb, of }: Omit<Doing, 'done'>,
@@ -98,7 +92,7 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
     }
   };
   const change = async (
-    kind: BulkKind,
+    kind: ActionKind,
     jobs: readonly string[],
     selection: JobSelection | null,
     settings?: JobPatch,
@@ -119,15 +113,14 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
   const act = async (
     kind: ActionKind,
     jobs: readonly string[],
-    { input, selection = null, settings }: ActionDetails = {},
+    { selection = null, settings }: ActionDetails = {},
   ): Promise<boolean> => {
     const [first = ''] = jobs;
     const isOne = jobs.length === 1;
     setRefused(null);
-    setBusy(true);
+
     try {
-      if (kind === 'runFailed') return (await rerunFailedNodes(first)) !== null;
-      if (kind === 'run' && isOne) return (await runAfterAsking(first, input)) !== null;
+      if (kind === 'run' && isOne) return (await runAfterAsking(first)) !== null;
       await change(kind, jobs, selection, settings);
       return true;
     } catch (error) {
@@ -135,46 +128,8 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
       return false;
     } finally {
       await client.invalidateQueries({ queryKey: [LISTED] });
-      setBusy(false);
     }
   };
-  /**
-   * Repeats a run that has not succeeded, with the same scheduled time and input. Returns false if it hasn't
-   * started, for example because the user has to confirm the jobs that follow it.
-   */
-  const repeat = async (run: RunToStart, runId: string): Promise<boolean> => {
-    setRefused(null);
-    setBusy(true);
-    try {
-      // Planned runs can share their time, and only this one must be repeated.
-      const { body } = await request('GET /v1/runs/{run}', { path: { run: runId } });
-      return await rerunOrAsk({ runs: [{ ...run, id: body.work_id }] });
-    } catch (error) {
-      setRefused({ title: 'No job was started.', ...reasonOf(error), job: run.job });
-      return false;
-    } finally {
-      setBusy(false);
-    }
-  };
-  /** Starts a new run from an earlier one. Returns false if it hasn't started, for example because the user has to confirm it. */
-  const runAgain = async (kind: 'run' | 'runFailed', job: string, input?: RunInput): Promise<boolean> => {
-    const run = (): Promise<boolean> => act(kind, [job], { input });
-    setBusy(true);
-    // If the job can't be read, the request that starts it reports why.
-    const found = await request('GET /v1/jobs/{job}', { path: { job } }).catch(() => null);
-    setBusy(false);
-    return (found === null ? run() : runOrAskIfChild(found.body, run)) ?? false;
-  };
-  /**
-   * Runs a job again with the input of an earlier run. If that run didn't succeed, the new run also has the same
-   * scheduled time.
-   */
-  const rerun = (
-    run: Pick<RecentExecution, 'job_name' | 'run' | 'scheduled_at' | 'state' | 'input'>,
-  ): Promise<boolean> =>
-    run.state === 'succeeded'
-      ? runAgain('run', run.job_name, run.input)
-      : repeat({ job: run.job_name, scheduled_at: run.scheduled_at }, run.run);
   const undo = async ({ id, changed }: BulkChange): Promise<void> => {
     setRefused(null);
     try {
@@ -191,9 +146,6 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
   };
   return {
     act,
-    rerun,
-    runAgain,
-    isBusy,
     doing,
     refused,
     forget: () => setRefused(null),
@@ -203,10 +155,8 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
   };
 }
 
-type BulkKind = Exclude<ActionKind, 'runFailed'>;
-
 /** Returns the jobs of a bulk change as the API expects them: by name or, if there are too many, with a selector. */
-export function whichJobs(kind: BulkKind, jobs: readonly string[], selection: JobSelection | null) {
+export function whichJobs(kind: ActionKind, jobs: readonly string[], selection: JobSelection | null) {
   if (jobs.length <= bulkChangeNames) return { names: [...jobs] };
   if (selection !== null && kind !== 'run' && kind !== 'delete') return { selector: selectorOf(selection) };
   const most = bulkChangeNames.toLocaleString(locale);
@@ -225,7 +175,7 @@ class PartlyRefused extends Error {
 
 /** Says which jobs were not changed. */
 function titleOf(kind: ActionKind, jobs: readonly string[], error: unknown): string {
-  const participle = kind === 'runFailed' ? 'run' : participleOf({ action: kind });
+  const participle = participleOf({ action: kind });
   if (jobs.length === 1) return `${jobs[0]} was not ${participle}.`;
   const count = error instanceof PartlyRefused ? error.count : jobs.length;
   return `${partOf(count, jobs.length)} not ${participle}.`;

@@ -124,7 +124,8 @@ function useFollowedPages(client: QueryClient, filter: JobFilter, pages: readonl
     const loaded = pages.map((page) => client.getQueryData<JobPage>(keyOf(filter, page)));
     const names = new Set(loaded.flatMap((page) => page?.jobs ?? []).map(({ name }) => name));
     // While a page is loading for the first time, its jobs aren't known, so any event may be about one of them.
-    const mayBeShown = loaded.includes(undefined) || events.some(({ job = '' }) => names.has(job));
+    const mayBeShown =
+      loaded.includes(undefined) || events.some(({ job = '', topic }) => topic === 'pause' || names.has(job));
     if (missed || mayBeShown) renewal.dataChanged(refetchMs);
     else if (events.some((event) => mayChangeList(filter, event) || mayChangeGroups(event)))
       renewal.dataChanged(refetchForOthersMs);

@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
-import { allows } from '../../../api/job-actions.ts';
+import { allows } from '../../../api/offers.ts';
 import { toggled } from '../../../components/toggled.ts';
 import { type JobFilter, queryOf } from './job-filter.ts';
 import { isExactly } from './steady-order.ts';

@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { Link, Redirect, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
+import { allows } from '../../../api/offers.ts';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
@@ -140,8 +141,8 @@ function Chain({ name }: { readonly name: string }) {
             View problem
           </Link>
         )}
-        {failed.length > 0 && (
-          <RerunButton asked={{ runs: failed }} job={failed[0]?.job} className="button">
+        {chain?.not_repeated.some((run) => allows(run, 'rerun')) && failed.length > 0 && (
+          <RerunButton asked={{ runs: failed }} className="button">
             Rerun
           </RerunButton>
         )}
@@ -165,9 +166,11 @@ function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly s
     <section className="notice chain-answer" aria-label="Not done">
       <StateIcon state="unrepeated" />
       <p>In all, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
-      <RerunButton asked={{ selector: { names } }} job={names[0]} className="button">
-        Rerun all…
-      </RerunButton>
+      {affected.some((job) => allows(job, 'rerun')) && (
+        <RerunButton asked={{ selector: { names } }} className="button">
+          Rerun all…
+        </RerunButton>
+      )}
     </section>
   );
 }

@@ -2,11 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Comparison } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
-import { useRefusal } from '../../../api/session.ts';
-import { ActionButton } from '../../../components/action-button.tsx';
+import { useAllows } from '../../../api/offers.ts';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { settingsTitle } from '../../../components/diff.tsx';
-import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
@@ -14,7 +12,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { activityPath, jobPath, runPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
-import { useJobActions } from '../../jobs/list/use-job-actions.ts';
+import { RerunRun } from '../run/rerun-run.tsx';
 import { Facts } from './facts.tsx';
 import { OutputPair } from './output-pair.tsx';
 
@@ -33,8 +31,7 @@ export default function ComparePage() {
     },
     placeholderData: (before) => before,
   });
-  const [, navigate] = useLocation();
-  const { rerun, isBusy, refused, forget } = useJobActions();
+
   if (data === undefined) {
     if (error === null) return null;
     return (
@@ -72,24 +69,9 @@ export default function ComparePage() {
         <Link className="button" href={runPath(name, run.id)}>
           View run
         </Link>
-        {run.node_name !== '' && (
-          <ActionButton
-            needs="runner"
-            job={name}
-            className="button"
-            disabled={isBusy}
-            onClick={() => rerun(run).then((isDone) => isDone && navigate(jobPath(name)))}
-          >
-            <Icon name="run" />
-            Rerun
-          </ActionButton>
-        )}
+        <RerunRun run={run} className="button" />
       </div>
-      {refused !== null && (
-        <Notice isBad title={refused.title} action={{ label: 'Close', run: forget }}>
-          {refused.message}
-        </Notice>
-      )}
+
       <Suspicion comparison={data} />
       <Facts comparison={data} />
       <OutputPair
@@ -114,7 +96,7 @@ export default function ComparePage() {
 /** Shows the most likely cause of the problem. */
 function Suspicion({ comparison: { run, good, settings, changed_by: changes } }: { readonly comparison: Comparison }) {
   const [, navigate] = useLocation();
-  const mayRestore = useRefusal('operator', run.job_name) === null;
+  const mayRestore = useAllows(run.job_name, 'edit');
   const [latest] = changes;
   const oldest = changes.at(-1);
   const isSameNode = run.node_name === good.node_name;

@@ -1,10 +1,9 @@
 import type { ReactNode } from 'react';
 import { useLocation, useSearchParams } from 'wouter';
 import type { Comparison, RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { shortChange } from '../../../../state/jobs/spelling/short-change.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
-import { Diff, type Setting, settingsTitle } from '../../../components/diff.tsx';
+import { Diff, readableChange, type Setting, settingsTitle } from '../../../components/diff.tsx';
 import { State } from '../../../components/state.tsx';
 import { countText } from '../../../format/formats.ts';
 import { runPath } from '../../../format/job-state.ts';
@@ -126,7 +125,7 @@ const Row = ({ label, title, children }: { label: string; title?: string; childr
 );
 
 function SettingRow({ setting }: { readonly setting: Setting }) {
-  const { key, before, after } = shortChange(setting);
+  const { key, before, after } = readableChange(setting);
   if (before === after) {
     return (
       <Row label={settingsTitle([setting])} title={key}>

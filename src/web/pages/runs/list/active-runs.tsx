@@ -87,7 +87,7 @@ function RunningRow({ run }: { readonly run: RecentExecution }) {
       <td className="quiet only-desk one-line">{owner}</td>
       <td className="only-wide number">
         {run.stop === undefined && (
-          <ActionButton needs="runner" job={job} className="row-button link" onClick={() => askToStop(run)}>
+          <ActionButton job={job} action="stop" className="row-button link" onClick={() => askToStop(run)}>
             Stop…
           </ActionButton>
         )}

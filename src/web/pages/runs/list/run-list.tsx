@@ -17,6 +17,7 @@ import { RunState, reasonOf } from './run-result.tsx';
 import { RunTable } from './run-table.tsx';
 import { countRuns, type RunSummary } from './summary.ts';
 import { scopeOf, type View, type ViewChange } from './view.ts';
+import { ViewLink } from './view-link.tsx';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
 type Status = Run['status'];
@@ -99,7 +100,23 @@ export function RunList({ summary, view, change, team }: Props) {
         </p>
       )}
       {answer !== undefined && total === 0 && (
-        <Nothing icon="runs" title={all === 0 ? 'No runs in this range' : 'No such runs'} />
+        <Nothing
+          icon="runs"
+          title={
+            all === 0
+              ? 'No runs in this range'
+              : view.result === null
+                ? 'No run has failed or was missed'
+                : 'No such runs'
+          }
+          action={
+            all > 0 && (
+              <ViewLink className="button" result="all">
+                Show all runs
+              </ViewLink>
+            )
+          }
+        />
       )}
       {rows.length > 0 && (
         <RunTable hasParams={hasParams} sort={sort} isDescending={isDescending} sortBy={(one) => change({ sort: one })}>

@@ -27,7 +27,7 @@ const StepState = ({ step, iconOnly = false }: { readonly step: NightStep; reado
 
 /** Shows how a step went in one night and what went into it, and offers to repeat it or to mark it as done. */
 export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
-  const { job, state, node, ended_at: ended, note, execution, actions } = step;
+  const { job, state, node, ended_at: ended, note, execution } = step;
   // A dialog keeps its step, whatever is selected when the page is updated.
   const [asked, setAsked] = useState<{ readonly action: 'rerun' | 'done'; readonly step: NightStep } | null>(null);
   const ask = (action: 'rerun' | 'done') => (): void => {
@@ -81,25 +81,21 @@ export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
           Starts when {listWords(missing)} {missing.length === 1 ? 'is' : 'are'} done for this night.
         </p>
       )}
-      {actions.length === 0 && state !== 'blocked' && state !== 'running' && (
+      {step.inputs_lost && state !== 'blocked' && state !== 'running' && (
         <p className="quiet">The inputs of this night are no longer stored, so the step can't be repeated by itself.</p>
       )}
       <div className="do">
-        {actions.includes('rerun') && (
-          <ActionButton
-            needs="runner"
-            job={job}
-            className={isDone(step) ? 'button' : 'button main'}
-            onClick={ask('rerun')}
-          >
-            Rerun from here…
-          </ActionButton>
-        )}
-        {actions.includes('done') && (
-          <ActionButton job={job} className="button" onClick={ask('done')}>
-            Mark as done…
-          </ActionButton>
-        )}
+        <ActionButton
+          of={step}
+          action="rerun"
+          className={isDone(step) ? 'button' : 'button main'}
+          onClick={ask('rerun')}
+        >
+          Rerun from here…
+        </ActionButton>{' '}
+        <ActionButton of={step} action="done" className="button" onClick={ask('done')}>
+          Mark as done…{' '}
+        </ActionButton>
       </div>
       {asked?.action === 'rerun' && <RerunStep step={asked.step} onClose={close} />}
       {asked?.action === 'done' && <MarkDone step={asked.step} onClose={close} />}

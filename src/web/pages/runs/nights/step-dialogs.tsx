@@ -1,7 +1,7 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
-import { useQuery } from '@tanstack/react-query';
 import { type ReactNode, useId, useState } from 'react';
 import { request } from '../../../api/client.ts';
+import { usePlan } from '../../../api/plans.ts';
 import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
@@ -57,20 +57,15 @@ function Frame({ title, label, refusal, submit, onClose, children }: FrameProps)
 export function RerunStep({ step: named, onClose }: Props) {
   const { job, for: local } = named;
   const step = { job, for: local };
-  const {
-    data: plan,
-    error,
-    refetch,
-  } = useQuery({
-    queryKey: ['step plan', step],
-    queryFn: async () => (await request('POST /v1/reruns/plan', { body: { step } })).body,
-    gcTime: 0,
-  });
+  const { plan, error, renew } = usePlan(
+    ['step', step],
+    async () => (await request('POST /v1/reruns/plan', { body: { step } })).body,
+  );
   const start = async (id: string): Promise<void> => {
     try {
       started.ask((await request('POST /v1/reruns', { query: { steps: 'none' }, body: { step, plan: id } })).body.id);
     } catch (refusal) {
-      await refetch();
+      await renew();
       throw refusal;
     }
   };
@@ -124,12 +119,10 @@ export function MarkDone({ step: named, onClose }: Props) {
   const id = useId();
   const [values, setValues] = useState('');
   const path = { job };
-  const { data: plan, error } = useQuery({
-    queryKey: ['mark as done', job, local],
-    queryFn: async () =>
-      (await request('POST /v1/jobs/{job}/done', { path, body: { for: local, dry_run: true } })).body,
-    gcTime: 0,
-  });
+  const { plan, error } = usePlan(
+    ['mark as done', job, local],
+    async () => (await request('POST /v1/jobs/{job}/done', { path, body: { for: local, dry_run: true } })).body,
+  );
   const mark = async () =>
     request('POST /v1/jobs/{job}/done', { path, body: { for: local, values: readValues(values) } });
   const next = plan?.next.map(({ job: name, paused, awaits_others: awaits }) => {

@@ -1,7 +1,6 @@
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { UNEXPECTED_STATUS } from '../../../../state/runs/explanations/shown-failure.ts';
-import { useLiveQuery } from '../../../api/live.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { duration, elapsedMs, roughly } from '../../../format/duration.ts';
 import { awaitedWords } from '../../../format/elsewhere.ts';
@@ -12,6 +11,7 @@ import { endWords, lostWords, timeLimitOf } from '../../../format/problem.ts';
 import { runState, shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { startWords } from '../../../format/trigger.ts';
+import { useWholeRun } from './rerun-run.tsx';
 
 export interface RunProps {
   readonly run: RecentExecution;
@@ -46,12 +46,7 @@ export function RunEnd({ run, runs }: RunProps) {
 }
 
 function LateResult({ run }: Pick<RunProps, 'run'>) {
-  const { answer } = useLiveQuery(
-    'GET /v1/runs/{run}',
-    {},
-    { path: { run: run.run }, concerns: ({ topic }) => topic === 'launch', restMs: 3_000 },
-  );
-  return `. ${answer?.body.late_result ?? 'The result was reported late'}`;
+  return `. ${useWholeRun(run)?.late_result ?? 'The result was reported late'}`;
 }
 
 function Progress({ run }: Pick<RunProps, 'run'>) {

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
+import { allows } from '../../../api/offers.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Confirm } from '../../../components/confirm.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
@@ -19,29 +20,29 @@ interface Props extends Planned {
 /** The actions that apply to the phase of a planned run. Each of them only affects this key. */
 export function PlannedActions({ plan, work, renew, hasStop }: Props) {
   const { job, id: key, phase } = plan;
-  const { run, repeating } = work;
-  const listed = repeating ? undefined : work.not_repeated;
-  const waits = phase === 'queued' || phase === 'retrying';
+  const { run, not_repeated: listed } = work;
   const nextAttempt = phase === 'retrying' || undefined;
   return (
     <>
-      {phase === 'retrying' && (
+      {allows(work, 'retry') && (
         <RetryNow job={job} runKey={key} className="button main">
           The next attempt of the run with the key <b>{key}</b> starts now.
         </RetryNow>
       )}
-      {listed?.actions.includes('rerun') === true && (
-        <RerunButton asked={{ runs: [listed] }} job={job} className="button main">
+      {listed !== undefined && allows(work, 'rerun') && (
+        <RerunButton asked={{ runs: [listed] }} className="button main">
           <Icon name="run" />
           Rerun
         </RerunButton>
       )}
-      {listed !== undefined && <DismissButton asked={{ runs: [listed] }} count={1} job={job} className="button" />}
-      {(phase === 'planned' || waits) && <Cancel plan={plan} renew={renew} />}
-      {!hasStop && run !== undefined && waits && (
+      {listed !== undefined && allows(work, 'dismiss') && (
+        <DismissButton asked={{ runs: [listed] }} count={1} className="button" />
+      )}
+      {allows(work, 'cancel') && <CancelPlan plan={plan} renew={renew} className="button" />}
+      {!hasStop && run !== undefined && (
         <ActionButton
-          needs="runner"
-          job={job}
+          of={work}
+          action="stop"
           className="button danger"
           onClick={() => askToStop({ id: run, run, job_name: job, key, next_attempt: nextAttempt })}
         >
@@ -53,14 +54,18 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
   );
 }
 
-function Cancel({ plan: { job, id: key }, renew }: Pick<Planned, 'plan' | 'renew'>) {
+export function CancelPlan({
+  plan: { job, id: key },
+  renew,
+  className,
+}: Pick<Planned, 'plan' | 'renew'> & { readonly className: string }) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const cancel = () => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job, run: key } }).finally(renew);
   return (
     <>
-      <ActionButton needs="runner" job={job} className="button" disabled={isBusy} onClick={() => setAsking(true)}>
-        Cancel…
+      <ActionButton job={job} action="stop" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
+        Cancel…<span className="only-reader">: {key}</span>
       </ActionButton>
       <Problem error={error} />
       {isAsking && (

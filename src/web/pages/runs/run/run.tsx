@@ -1,13 +1,15 @@
 import { Link, useLocation } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
+import { rerunFailedNodes } from '../../../components/run-obstacles.tsx';
 import { State } from '../../../components/state.tsx';
 import { StopButton } from '../../../components/stop-run.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
@@ -16,7 +18,6 @@ import { jobPath, plannedRunsPath, runPath } from '../../../format/job-state.ts'
 import { plainError } from '../../../format/plain-error.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
-import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { useProblems } from '../../problems/count.tsx';
 import { othersOf } from '../../problems/words.ts';
 import { RunHead } from './head.tsx';
@@ -24,6 +25,7 @@ import { LogView } from './log-view.tsx';
 import { lastGood, RunEnd, type RunProps } from './outcome.tsx';
 import { PlannedActions } from './planned-actions.tsx';
 import { PlannedFacts } from './planned-facts.tsx';
+import { RerunRun, useWholeRun } from './rerun-run.tsx';
 import { Side } from './side.tsx';
 import { type Planned, usePlannedRun } from './use-planned-run.ts';
 import { WithoutAttempt } from './without-attempt.tsx';
@@ -118,8 +120,7 @@ function useAttempts(name: string, execution: string) {
 function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | undefined }) {
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
-  const { runAgain, rerun, isBusy, refused, forget } = useJobActions();
-  const mayRerun = useAllows(run.job_name, 'rerun');
+
   const at = runs.indexOf(run);
   const hasStop = isRunning || next !== undefined || run.running_at !== undefined;
   // Until a planned run is settled, an additional run would do its work twice.
@@ -134,19 +135,13 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
       >
         {planned !== undefined && <PlannedActions {...planned} hasStop={hasStop} />}
         {hasStop && <StopButton run={run} className="button danger" />}
-        {!isRunning && !isOwed && mayRerun && (
-          <Again run={run} runs={runs} runAgain={runAgain} rerun={rerun} isBusy={isBusy} />
-        )}
+        {!isRunning && !isOwed && <Again run={run} runs={runs} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
         </span>
       </RunHead>
-      {refused !== null && (
-        <Notice isBad title={refused.title} action={{ label: 'Close', run: forget }}>
-          {refused.message}
-        </Notice>
-      )}
+
       {run.warning !== undefined && <Notice>{run.warning}</Notice>}
       <SameProblem run={run} runs={runs} />
       <div className="run-body">
@@ -159,51 +154,33 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
   );
 }
 
-type AgainProps = RunProps & Pick<ReturnType<typeof useJobActions>, 'runAgain' | 'rerun' | 'isBusy'>;
-
 /** Buttons that run the job again, or compare the run with an earlier one. */
-function Again({ run, runs, runAgain, rerun, isBusy }: AgainProps) {
+function Again({ run, runs }: RunProps) {
   const { id, job_name: job } = run;
   const [, navigate] = useLocation();
-  /** Shows the page of the job if the new run has started. */
-  const follow = async (action: Promise<boolean>): Promise<void> => {
-    if (await action) navigate(jobPath(job));
-  };
-  const { answer } = useLiveQuery(
-    'GET /v1/runs/{run}',
-    {},
-    { path: { run: run.run }, concerns: (event) => event.job === job },
-  );
-  // Rerun would start a successful run again without a question, so a customer would get their reminder twice.
-  const isDelivered = run.key !== undefined && run.state === 'succeeded';
+  const { attempt, error, isBusy } = useAttempt();
+  const whole = useWholeRun(run);
+  // Only a rerun passes the values of the parents again.
+  const hasFailedNodes = whole?.failed_nodes !== undefined && run.cause !== 'parent';
+  const onFailedNodes = async () => (await rerunFailedNodes(job)) !== null && navigate(jobPath(job));
   return (
     <>
-      {!isDelivered && (
+      <RerunRun run={run} className="button main" />
+      {hasFailedNodes && (
         <ActionButton
-          needs="runner"
-          job={job}
-          className="button main"
-          disabled={isBusy}
-          onClick={() => void follow(rerun(run))}
-        >
-          <Icon name="run" />
-          Rerun
-        </ActionButton>
-      )}
-      {answer?.body.failed_nodes !== undefined && (
-        <ActionButton
-          needs="runner"
-          job={job}
+          of={whole}
+          action="rerun"
           className="button"
           disabled={isBusy}
-          onClick={() => void follow(runAgain('runFailed', job))}
+          onClick={() => attempt(onFailedNodes)}
         >
           Rerun on failed nodes
         </ActionButton>
       )}
+      <Problem error={error} />
       <ActionButton
-        needs="runner"
         job={job}
+        action="run"
         className="button"
         onClick={() => navigate(`${jobPath(job)}?with=${encodeURIComponent(id)}`)}
       >

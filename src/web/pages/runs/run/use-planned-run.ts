@@ -26,7 +26,7 @@ export function usePlannedRun(job: string, key: string | undefined) {
   };
   // The keys of a deleted job can still be read, but it has no runs.
   const isDeleted = work.error?.code === 'job_not_found';
-  const ofWork = isDeleted ? { repeating: false } : work.isPrevious ? undefined : work.answer?.body;
+  const ofWork = isDeleted ? { repeating: false, actions: [] } : work.isPrevious ? undefined : work.answer?.body;
   const ofPlan = plan.isPrevious || plan.error?.status === 404 ? undefined : plan.answer?.body;
   const planned: Planned | undefined = ofPlan && ofWork && { plan: ofPlan, work: ofWork, renew };
   return { planned, error: plan.error ?? (isDeleted ? null : work.error) };

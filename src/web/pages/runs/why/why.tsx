@@ -12,7 +12,7 @@ import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { healthOf, jobPath, plannedRunPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
-import { ownZone } from '../../../format/zone.ts';
+import { ownZone, writtenOffsetMs } from '../../../format/zone.ts';
 import { Undelivered } from '../../notifications/undelivered.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { DismissButton } from '../../reruns/dismiss.tsx';
@@ -95,8 +95,7 @@ function question({ job, outcome, at }: Explanation): string {
 
 /** Formats a time: "03:00" or, for another day, "03:00 on Thu 25 March". */
 function timeWords(at: string): string {
-  const offsetMs = Date.parse(`${at.slice(0, 19)}Z`) - Math.floor(Date.parse(at) / 1_000) * 1_000;
-  const today = new Date(Date.now() + offsetMs).toISOString();
+  const today = new Date(Date.now() + writtenOffsetMs(at)).toISOString();
   return at.slice(0, 10) === today.slice(0, 10) ? clockOf(at) : `${clockOf(at)} on ${dayOf(at, today)}`;
 }
 
@@ -127,18 +126,18 @@ function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly ex
 
 /** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
 function Actions({ explanation }: { readonly explanation: Explanation }) {
-  const { job, at, outcome, actions, around, not_repeated: unrepeated, problem } = explanation;
+  const { job, at, actions, around, not_repeated: unrepeated, problem } = explanation;
   const [isAsking, setAsking] = useState(false);
   const run = around.find((one) => one.at === at)?.run;
   return (
     <div className="remedies">
       {unrepeated !== undefined && actions.includes('rerun') && (
-        <RerunButton asked={{ runs: [unrepeated] }} job={job} className="button main">
+        <RerunButton asked={{ runs: [unrepeated] }} className="button main">
           Rerun
         </RerunButton>
       )}
       {unrepeated !== undefined && actions.includes('dismiss') && (
-        <DismissButton asked={{ runs: [unrepeated] }} count={1} job={job} className="button" />
+        <DismissButton asked={{ runs: [unrepeated] }} count={1} className="button" />
       )}
       {run !== undefined && (
         <Link className="button" href={runPath(run.job, run.execution)}>
@@ -150,7 +149,7 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
           View problem
         </Link>
       )}
-      {outcome === 'waiting' && <StopWaitingAt explanation={explanation} />}
+      {actions.includes('stop') && <StopWaitingAt explanation={explanation} />}
       {actions.includes('backfill') && (
         <button className="button" type="button" onClick={() => setAsking(true)}>
           <Icon name="run" />

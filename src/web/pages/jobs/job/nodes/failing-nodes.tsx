@@ -30,7 +30,7 @@ export function RerunFailing({ nodes: { job, per_node: isPerNode, totals }, hasP
   return (
     <>
       <ActionButton
-        needs={isPerNode ? 'operator' : 'runner'}
+        action={isPerNode ? 'override' : 'rerun'}
         job={job}
         className="button main"
         disabled={isBusy}

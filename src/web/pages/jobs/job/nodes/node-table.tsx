@@ -117,6 +117,7 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
           {mayRerun && ['failed', 'lost', 'overdue', 'stopped', 'missed'].includes(state) && (
             <ActionButton
               job={job}
+              action="override"
               className="button"
               disabled={isBusy}
               onClick={() => attempt(() => runOnNodes(job, ofGroup, state === 'overdue' ? 'run' : 'run-failed'))}

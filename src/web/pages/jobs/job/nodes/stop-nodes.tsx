@@ -17,7 +17,7 @@ export function StopNodes({ job }: { readonly job: string }) {
   const isWaiting = useHasAttempts(job, 'waiting');
   if (!isRunning && !isWaiting) return null;
   return (
-    <ActionButton needs="runner" job={job} className="button danger" onClick={() => askToStopJob(job)}>
+    <ActionButton job={job} action="stop" className="button danger" onClick={() => askToStopJob(job)}>
       Stop…
     </ActionButton>
   );

@@ -59,7 +59,8 @@ export async function runOnNodes(
   const nodes = body.nodes.filter(({ absence }) => absence === undefined).map(({ node }) => node);
   if (nodes.length === 0)
     throw new Error(body.total === 0 ? 'No node has this result any more.' : 'These nodes are away or cordoned.');
-  const response = how === 'run' ? await runAfterAsking(job, { nodes }, true) : await rerunFailedNodes(job, nodes);
+  const response =
+    how === 'run' ? await runAfterAsking(job, { nodes }, { isPerNode: true }) : await rerunFailedNodes(job, nodes);
   const rerun = response?.headers.get('Carillon-Rerun');
   if (rerun) started.ask(Number(rerun));
 }
