@@ -127,7 +127,7 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
   /** Presses a button, confirms its dialog, and returns what is wrong about the result. */
   async function press(page: Page, cluster: Cluster, button: Locator): Promise<readonly string[]> {
     const [requests, starts] = [site.requests.length, cluster.starts.length];
-    const label = (await button.getAttribute('aria-label')) ?? (await button.allInnerTexts().then(String));
+    const label = (await button.getAttribute('aria-label')) ?? String(await button.allInnerTexts());
     await button.click();
     await site.settle(page);
     const dialog = page.getByRole('dialog');

@@ -1,5 +1,6 @@
 // Bundles the compiled modules of a node into a few files, because reading them separately would take each thread
 // longer than running their code.
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { cronFieldsOnly } from './cron-fields-only.mjs';
@@ -7,6 +8,7 @@ import { lazyYaml, writeLazyYaml } from './lazy-yaml.mjs';
 import { listLibraries } from './notices.mjs';
 import { plainExports } from './plain-exports.mjs';
 import { sharedClasses } from './shared-classes.mjs';
+import { statementLines } from './statement-lines.mjs';
 import { unappliedCommands } from './unapplied-commands.mjs';
 
 /** These packages contain binaries, or load files relative to their own path. */
@@ -24,6 +26,8 @@ const beginnings = [
   'src/importers/calendars/reader-thread',
 ];
 const codeCache = 'src/platform/code-cache';
+/** The commands that don't need a node. */
+const commandLine = 'src/cli/main';
 /** The process that loads users' code. It remains a module, and the bundle contains a script that imports it. */
 const moduleHost = { name: 'src/executors/plugins/module-host', process: 'runModuleHost' };
 /** The processes that contain the clients of brokers and services. */
@@ -51,7 +55,8 @@ export const writing = {
   // V8 stores the source text in each thread. If it contains a character that isn't in Latin-1, every character takes
   // two bytes.
   comments: { legal: true, annotation: false, jsdoc: false },
-  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+  // Whitespace would be a fifth of that text. Names stay, so that stack traces and profiles can be read.
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: true, asciiOnly: true } },
 };
 
 /**
@@ -67,30 +72,10 @@ export async function bundle(dist, target) {
     writeFileSync(join(target, 'actors', 'main.js'), `${noDebugger}await import(${JSON.stringify(compiled)});\n`);
     return false;
   }
-  const input = Object.fromEntries(entriesOf(dist).map((entry) => [entry, join(dist, `${entry}.js`)]));
-  const bundled = await rolldown({
-    ...reading,
-    input,
-    // None of our modules is imported for its effects, so a thread that uses none of its exports needn't load it.
-    treeshake: { moduleSideEffects: (id, isExternal) => isExternal || !id.startsWith(dist) },
-    plugins: [
-      unappliedCommands,
-      cronFieldsOnly,
-      lazyYaml,
-      plainExports,
-      ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
-    ],
-    // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
-    checks: { bundlerTimings: false },
-    onwarn: failAtWarning,
-  });
-  const { output } = await bundled.write({
-    ...writing,
-    dir: target,
-    entryFileNames: ({ name }) => (beginnings.includes(name) ? '[name].code.js' : '[name].js'),
-    chunkFileNames: 'chunks/[name]-[hash].js',
-  });
-  await bundled.close();
+  const output = [
+    ...(await writeScripts(rolldown, dist, target, entriesOf(dist), 'chunks')),
+    ...(await writeScripts(rolldown, dist, target, [commandLine], 'commands')),
+  ];
   await writeLazyYaml(rolldown, target, { reading, writing });
   checkAddresses(output, target);
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
@@ -102,6 +87,40 @@ export async function bundle(dist, target) {
     [...output, ...ofClients].flatMap(({ moduleIds = [] }) => moduleIds),
   );
   return true;
+}
+
+/**
+ * Nodes and the command line get separate copies of the modules that they share. A copy has all that any of its entry points
+ * uses, so each would otherwise load code that only the other runs.
+ */
+async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
+  const bundled = await rolldown({
+    ...reading,
+    external: (id, importer) => reading.external(id) || (importer !== undefined && id.endsWith(`/${commandLine}.js`)),
+    makeAbsoluteExternalsRelative: false,
+    input: Object.fromEntries(entries.map((entry) => [entry, join(dist, `${entry}.js`)])),
+    // None of our modules is imported for its effects, so a thread that uses none of its exports needn't load it.
+    treeshake: { moduleSideEffects: (id, isExternal) => isExternal || !id.startsWith(dist) },
+    plugins: [
+      unappliedCommands,
+      cronFieldsOnly,
+      lazyYaml,
+      plainExports,
+      statementLines,
+      ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
+    ],
+    // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
+    checks: { bundlerTimings: false },
+    onwarn: failAtWarning,
+  });
+  const { output } = await bundled.write({
+    ...writing,
+    dir: target,
+    entryFileNames: ({ name }) => (beginnings.includes(name) ? '[name].code.js' : '[name].js'),
+    chunkFileNames: `${chunkFolder}/[name]-[hash].js`,
+  });
+  await bundled.close();
+  return output;
 }
 
 /**
@@ -153,7 +172,7 @@ function entriesOf(dist) {
   const actors = readdirSync(join(dist, 'actors'), { recursive: true })
     .filter((path) => path.endsWith('ports.js'))
     .map((path) => `actors/${path.replaceAll('\\', '/').slice(0, -'.js'.length)}`);
-  return [...beginnings, codeCache, ...actors];
+  return [...beginnings, 'actors/node-main', codeCache, ...actors];
 }
 
 function beginningOf(name) {
@@ -178,7 +197,7 @@ function writeImportingScript(target, { name, process }, module) {
 function checkAddresses(output, target) {
   for (const { type, isEntry, fileName } of output) {
     if (type !== 'chunk' || isEntry) continue;
-    if (/new URL\([^)]*require\("url"\)/.test(readFileSync(join(target, fileName), 'utf8')))
+    if (/new URL\([^)]*require\(.url.\)/.test(readFileSync(join(target, fileName), 'utf8')))
       throw new Error(`bundling: ${fileName} uses a path relative to its source file, which is in a different folder`);
   }
 }
