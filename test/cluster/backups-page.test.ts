@@ -25,6 +25,7 @@ const setUp = [
     { name: 'reads', schedule: '@manually', env_secrets: { P: 'password' }, ...shell('echo ${#P} characters') },
   ],
   ['POST', 'jobs/reads/planned-runs', { at: '2040-01-02T00:00:00Z' }],
+  ['POST', 'jobs', { name: 'paused', schedule: '@manually', ...shell('true') }],
   ['POST', 'schedule-pauses', { selector: { names: ['paused'] }, until: '2040-01-01T00:00:00Z', reason: 'upgrade' }],
   ['POST', 'jobs', { name: 'paused', schedule: '@every 1s', ...shell('true') }],
   ['POST', 'jobs', { name: 'old', schedule: '@manually', ...shell('true') }],

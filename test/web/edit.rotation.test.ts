@@ -293,7 +293,7 @@ describe('the job form', needsBrowser, () => {
       await commandIn(page).fill('sync --token=abc123 --all');
       await page.reload();
       await page.getByRole('button', { name: 'Restore' }).click();
-      expect(await textIn(commandIn(page))).toBe('sync --token=••• --all');
+      await expect.poll(() => textIn(commandIn(page))).toBe('sync --token=••• --all');
       expect(await page.evaluate('JSON.stringify({ ...localStorage, ...sessionStorage })')).not.toContain('abc123');
       await save(page);
       await page.locator('[data-path="executor_config.command"]:focus-within').waitFor();
@@ -553,7 +553,7 @@ describe('the job form', needsBrowser, () => {
       await create(withToken('theirs'));
       await save(page);
       const conflict = page.getByRole('dialog', { name: 'Someone else has changed this job' });
-      await conflict.getByRole('row', { name: /^executor_config.headers another secret, .*mine/ }).waitFor();
+      await conflict.getByRole('row', { name: /^executor_config.headers\S* another secret, .*mine/ }).waitFor();
       expect(await storedHeaders()).toContain('theirs');
       await conflict.getByRole('button', { name: 'Save my changes' }).click();
       await page.waitForURL('**/ui/jobs/two-tabs');

@@ -292,7 +292,7 @@ describe('the web UI', needsBrowser, () => {
     await page.getByRole('link', { name: 'Offline' }).waitFor();
     writeFileSync(gate, '');
     await node.boot();
-    await page.getByRole('button', { name: 'Rerun' }).waitFor();
+    await page.getByRole('button', { name: 'Run with options…' }).waitFor();
     await page.close();
   });
 

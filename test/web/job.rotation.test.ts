@@ -318,7 +318,7 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.locator('.changes > li').nth(2).waitFor();
       expect(await jobOf('feed')).toMatchObject({ owner: 'Prices', ...shell('import --batch 500') });
       await node().request({ method: 'DELETE', path: '/v1/jobs/feed' });
-      await page.getByText('but its runs are not').waitFor();
+      await page.getByText('The definition of the job is still stored.').waitFor();
       await page.getByRole('button', { name: /^Restore/ }).click();
       await page.getByRole('button', { name: 'Restore job' }).click();
       await page.getByText('Current').waitFor();
@@ -379,7 +379,9 @@ describe('a job in the web UI', needsBrowser, () => {
       const dialog = page.getByRole('dialog');
       await dialog.getByText('1 setting will change:').waitFor();
       await create({ name: 'shared', owner: 'Data', displayname: 'Shared', ...second });
-      await dialog.getByText('2 settings will change:').waitFor();
+      await dialog.getByRole('button', { name: 'Restore 1 setting' }).click();
+await dialog.getByText('The job has changed in the meantime').waitFor();
+await dialog.getByText('2 settings will change:').waitFor();
     });
   });
 

@@ -257,13 +257,13 @@ describe('the Jobs page', needsBrowser, () => {
     const existing = async (): Promise<number> => (await Promise.all(names.map(jobOf))).filter((job) => job).length;
     await visit('/ui/jobs?q=closed', async (page) => {
       const sent: string[] = [];
-      const isChange = (request: Request): boolean => request.method() !== 'GET' && !request.url().endsWith('/match');
+      const isChange = (request: Request): boolean => request.method() !== 'GET' && !/\/(?:match|deletion-plans)$/.test(request.url());
       page.on('request', (request) => void (isChange(request) && sent.push(request.url())));
       await page.getByRole('link', { name: 'closed-a' }).waitFor();
       for (const key of ['j', 'x', 'j', 'j', 'Shift+X']) await page.keyboard.press(key);
       await actOnSelected(page, 'Delete…');
       const accepted = page.waitForResponse((response) => isChange(response.request()));
-      await page.getByRole('button', { name: 'Delete 3 jobs' }).press('Enter');
+      await page.getByRole('button', { name: 'Delete 3 jobs', disabled: false }).press('Enter');
       expect((await accepted).status()).toBe(202);
       await page.close();
       expect(sent).toHaveLength(1);
@@ -408,8 +408,8 @@ describe('the Jobs page', needsBrowser, () => {
     await visit('/ui/jobs?q=off', async (page) => {
       const row = page.getByRole('row').filter({ hasText: 'off' });
       await row.hover();
-      if (isNarrow) await page.keyboard.press('r');
-      else await page.getByRole('button', { name: 'Run off now' }).click();
+      expect(await page.getByRole('button', { name: 'Run off now' }).count()).toBe(0);
+await row.getByRole('link', { name: 'off' }).press('r');
       await page.getByRole('alert').getByText('off was not run.').waitFor();
       await page.getByRole('alert').getByRole('button', { name: 'Enable' }).click();
       await row.getByText('manual', { exact: true }).waitFor();

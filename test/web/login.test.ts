@@ -281,7 +281,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.goto('/ui/new');
     await page.getByRole('heading', { name: "You can't create jobs." }).waitFor();
     await page.goto('/ui/jobs/guarded/edit');
-    await page.getByText('Requires the operator role; victor has the viewer role.').waitFor();
+    await page.getByText('It requires the operator role for this job').waitFor();
     await page
       .getByRole('region', { name: 'Job definition' })
       .getByText(/command: .true./)

@@ -131,7 +131,7 @@ describe('the Nodes page', needsBrowser, () => {
       .getByRole('dialog')
       .getByRole('button', { name: `Remove ${leaderName}` })
       .click();
-    await row(leaderName).getByText('not a voter').waitFor();
+    await row(leaderName).waitFor({ state: 'detached' });
 
     await leader.boot();
     await row(leaderName).getByText(/^Up/).waitFor();

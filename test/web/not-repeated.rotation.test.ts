@@ -235,7 +235,8 @@ describe('work that was not done', needsBrowser, () => {
       await row('c17-end')
         .getByRole('button', { name: /^Cancel/ })
         .click();
-      await row('c17-end Cancelled').waitFor();
+      await page.getByRole('button', { name: 'Cancel run' }).click();
+await row('c17-end Cancelled').waitFor();
       await row('c17-welcome').getByRole('link').click();
       await page.getByText(/^Planned.*Took/).waitFor();
     });

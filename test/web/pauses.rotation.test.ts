@@ -26,7 +26,7 @@ describe('paused schedules', needsBrowser, () => {
           await dialog.getByRole('button', { name: '4 hours' }).press('Enter');
           expect(await barriersOf(page, 'dialog')).toEqual([]);
           await takePicture(page, `pause-${look}`);
-          await dialog.getByRole('button', { name: 'Pause schedules' }).press('Enter');
+          await dialog.getByRole('button', { name: 'Pause schedules', disabled: false }).press('Enter');
 
           const banner = page.getByRole('complementary', { name: 'Paused schedules' });
           await banner.getByText('Schedules of billing are paused until').waitFor();
@@ -99,7 +99,7 @@ describe('paused schedules', needsBrowser, () => {
       await page.getByRole('button', { name: 'Pause…' }).press('Enter');
       const dialog = page.getByRole('dialog', { name: 'Pause schedules' });
       await dialog.getByText('picked-a, picked-c').waitFor();
-      await dialog.getByRole('button', { name: 'Pause schedules' }).press('Enter');
+      await dialog.getByRole('button', { name: 'Pause schedules', disabled: false }).press('Enter');
       await page.getByText(/^Schedules are paused until .* for 2 jobs\.$/).waitFor();
       const paused = page.getByRole('row').filter({ has: page.getByText('paused', { exact: true }) });
       await expect.poll(() => paused.getByRole('link').allTextContents()).toEqual(['picked-a', 'picked-c']);

@@ -111,7 +111,8 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
           expect(await barriersOf(page, 'planned')).toEqual([]);
           await takePicture(page, `planned-${look}`);
           await planned.getByRole('button', { name: /^Cancel/ }).press('Enter');
-          await planned.getByText('No run is planned for later').waitFor();
+          await page.getByRole('button', { name: 'Cancel run' }).click();
+await planned.getByText('No run is planned for later').waitFor();
         },
         options,
       );

@@ -105,7 +105,7 @@ describe('the Settings page', needsBrowser, () => {
         for (const [label, value] of Object.entries(values))
           await dialog.getByLabel(label, { exact: true }).fill(value);
         await dialog.getByRole('button', { name: button, exact: true }).click();
-        await dialog.getByText(`A ${kind} with this name already exists`).waitFor();
+        await dialog.getByText(new RegExp(`A ${kind} with this name.* already exists`)).waitFor();
         await dialog.getByRole('button', { name: 'Cancel' }).click();
       };
       await page.getByRole('button', { name: 'New secret' }).click();
@@ -122,13 +122,13 @@ describe('the Settings page', needsBrowser, () => {
       await openSettings(page, 'Alerts');
       await page.getByRole('button', { name: 'New channel' }).click();
       await dialog.getByRole('button', { name: 'Continue' }).click();
-      await isRefused('webhook', 'Add', { Name: 'ops', 'Webhook URL': `${node().url}/second-value` });
+      await isRefused('channel', 'Add', { Name: 'ops', 'Webhook URL': `${node().url}/second-value` });
       await page.getByRole('button', { name: 'New channel' }).click();
       await dialog.getByRole('button', { name: 'Continue' }).click();
       await dialog.getByLabel('Name', { exact: true }).fill('github');
       await dialog.getByLabel('Webhook URL').fill(`${node().url}/second-value`);
       await dialog.getByRole('button', { name: 'Add', exact: true }).click();
-      await dialog.getByText('The channel would replace the secret webhook-github').waitFor();
+      await dialog.getByText('the secret webhook-github, already exists').waitFor();
     });
     expect(await stored()).toEqual(before);
   });

@@ -52,15 +52,13 @@ export function DueTimes({ times, zone, leftOut = [], waiting = [] }: Props) {
         const ownTime = isOwn ? '' : `${ownClock(at)} your time`;
         return (
           <Fragment key={at}>
-            {' '}
-            {isChanged && <Shift change={change} timeZone={timeZone} />}{' '}
+            {isChanged && <Shift change={change} timeZone={timeZone} />}
             <li title={`${at}${ownTime && `, ${ownTime}`}`} className={skipped === undefined ? undefined : 'left-out'}>
               <span>{day(at)}</span>
               {skipped === undefined ? (
                 <>
                   <span>{clock(at)}</span>
-                  <span className="quiet one-line">
-                    {start === undefined ? ownTime : `waits until ${laterClock(start, at)}`}
+                  <span className="quiet">{start === undefined ? ownTime : `waits until ${laterClock(start, at)}`}
                   </span>
                   <span className="quiet">{fromNow(Math.max(0, Date.parse(start ?? at) - nowMs))}</span>
                 </>

@@ -126,12 +126,11 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
           value={isAll}
           onSelect={setAll}
         />
-        {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}{' '}
+        {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
         <p className="quiet small">
           <ZoneWords times={times.map(({ time }) => time)} zone={job.timezone} />
-        </p>{' '}
+        </p>
         <div className="sunken">
-          {' '}
           {repeated > 0 && (
             <p>
               <b>{countText(repeated, 'selected run has', 'selected runs have')} already succeeded,</b> and will run

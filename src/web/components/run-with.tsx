@@ -23,7 +23,8 @@ export const needsValues = ({ params = [] }: Pick<Job, 'params'>): boolean =>
   params.some((param) => param.required === true && (param.default ?? '') === '');
 
 interface Props {
-  readonly job: ListedJob /** The input of the run to repeat. Undefined to start with the job's default values. */;
+  readonly job: ListedJob;
+/** The input of the run to repeat. Undefined to start with the job's default values. */
   readonly input?: RunInput | undefined;
   readonly onClose: () => void;
   readonly onStarted: () => void;

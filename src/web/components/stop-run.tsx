@@ -150,12 +150,11 @@ function RunQuestion(asked: AskedFor<'run'>) {
       <Consequences of={effects}>
         {({ followers }) => (
           <p>
-            {' '}
             {stateWords(run)} {isShared && `The run ${isOnlyAttempt ? 'continues' : 'also ends'} on its other nodes.`}{' '}
-            {followers}{' '}
+            {followers}
           </p>
         )}
-      </Consequences>{' '}
+      </Consequences>
       {isShared && (
         <label className="choice">
           <input type="checkbox" checked={isOnlyAttempt} onChange={({ target }) => setOnlyAttempt(target.checked)} />

@@ -66,7 +66,6 @@ export function App() {
         <Shortcuts />
         <StopRunDialog />
         <RerunDialog />
-
         <ObstacleQuestion />
       </ErrorBoundary>
       <main id="main" tabIndex={-1}>

@@ -124,7 +124,6 @@ const briefly = { gcTime: 5_000, staleTime: 5_000 } as const;
 /** Finds jobs, and the actions on the best one. `others`: jobs that only have the text in another field than their name. */
 function useJobCommands(text: string, go: Go): Findings & { readonly others: readonly Command[] } {
   const client = useQueryClient();
-
   const [, verb, search = text] = /^(run|rerun|stop|enable|disable|why|edit)\s+(.+)$/.exec(text.toLowerCase()) ?? [];
   const { data, isPlaceholderData, isPending } = useQuery({
     queryKey: ['palette', search],

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Page, WebSocketRoute } from 'playwright-core';
 import type { Cluster } from '../../simulation/actions/harness/cluster.ts';
 import { MIDNIGHT_MS } from '../../simulation/actions/harness/starts.ts';
 import type { HttpEnd } from '../../simulation/support/simulated-http.ts';
@@ -34,7 +34,8 @@ export class SimulatedSite {
   breaks: (line: string) => Promise<void> | null = () => null;
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   readonly #pending = new Set<ServerResponse>();
-  #cluster: Cluster | null = null;
+  #socket: WebSocketRoute | null = null;
+#cluster: Cluster | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
   get url(): string {
@@ -66,13 +67,17 @@ export class SimulatedSite {
   /** The page gets no events, so it only changes when it asks. */
   async open(browser: Browser): Promise<WatchedPage> {
     const watched = await openPage(browser, this.url);
-    await watched.page.routeWebSocket(/\/v1\/events/, (socket) => socket.send('{"type":"listening"}'));
-    return watched;
-  }
+    await watched.page.routeWebSocket(/\/v1\/events/, (socket) => { this.#socket = socket; this.reportEvent(); });
+return watched; }
+
+/** Makes the page ask again for everything, as after an interruption of its events. */
+reportEvent(): void { this.#socket?.send('{"type":"listening"}'); }
 
   async go(page: Page, path: string): Promise<void> {
     await page.clock.setFixedTime(Math.ceil(MIDNIGHT_MS + (await this.use(async ({ nowMs }) => nowMs))));
-    await page.goto(`/ui/${path}`);
+    // An address that only differs in its fragment would not be loaded.
+if (path.includes('#')) await page.goto('about:blank');
+await page.goto(`/ui/${path}`);
   }
 
   /** Waits until the page has its responses, has drawn them, and asks for nothing more. */

@@ -29,7 +29,8 @@ import { describeLostJobs, NodeActions } from './node-actions.tsx';
 
 /** What all rows need to know about the cluster. */
 export interface Cluster {
-  /** Name of the leader. Null if there is none, and undefined if that isn't known. */ readonly leader:
+  /** Name of the leader. Null if there is none, and undefined if that isn't known. */
+  readonly leader:
     | string
     | null
     | undefined;
@@ -37,7 +38,6 @@ export interface Cluster {
   readonly loads: ReadonlyMap<string, Load>;
   /** The replication state of the servers, as known by the leader. Null if it isn't known yet. */
   readonly log: Servers | null;
-
   /** The nodes that belong to another cluster. */
   readonly refusing: ReadonlySet<string>;
   readonly newestVersion: string;

@@ -186,7 +186,6 @@ function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: R
     checkName(name);
     if (target !== '' && !isTarget(chat.trim()))
       throw new Error(`${target} must consist of letters, digits, @, - and _`);
-
     const body = fillRecipe(recipe, name, chat.trim());
     await storeSecret(name, value, body.url, { version: 'none' }).catch((error: unknown) => {
       if (codeOf(error) !== 'entry_changed') throw error;

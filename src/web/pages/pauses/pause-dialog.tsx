@@ -149,7 +149,6 @@ function namesIn({ names }: JobSelection): string {
 
 function JobFields({ scope, setScope, selection, setSelection }: JobFieldsProps) {
   const id = useId();
-
   const teams = useTeamNames();
   return (
     <div className="field">

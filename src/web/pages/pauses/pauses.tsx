@@ -89,7 +89,6 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
   const { id, reason, on_resume: rule } = pause;
   // Without tokens, the server doesn't know who started the pause.
   const by = pause.by === 'local' ? '' : pause.by;
-
   const { attempt, error, isBusy } = useAttempt();
   const client = useQueryClient();
   /** The jobs that will start if the user confirms it. Null if the dialog is closed. */

@@ -14,7 +14,6 @@ interface Props {
   readonly about: string;
   readonly asked: Asked;
   readonly count: number;
-
   /** The oldest run of a row. Undefined for the whole list. */
   readonly run?: NotRepeatedRun;
 }

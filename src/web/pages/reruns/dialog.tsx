@@ -219,17 +219,16 @@ function Total({
   ] as const;
   return (
     <>
-      {' '}
       {sum.ofOtherOwners > 0 && (
         <p>The rerun also starts {countText(sum.ofOtherOwners, 'run')} of other owners, which the sum leaves out.</p>
-      )}{' '}
+      )}
       <dl className="total">
         {lines.map(([label, runs]) => (
           <div key={label}>
             <dt>{label}</dt>
             <dd>{runs.toLocaleString(locale)}</dd>
           </div>
-        ))}{' '}
+        ))}
       </dl>
     </>
   );

@@ -54,7 +54,6 @@ interface RerunProps {
 /** Only for runs of which the server has said that they can be repeated. */
 export function RerunButton({ asked, className, children, onStarted }: RerunProps) {
   const { attempt, error, isBusy } = useAttempt();
-
   return (
     <>
       <ActionButton
@@ -141,7 +140,6 @@ function Runs(props: Props & { readonly children?: ReactNode }) {
   if (answer === undefined || answer.body.total === 0) return null;
   const { runs, total, jobs, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
-
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
   const label = rerunLabel(answer.body);
   const ofJobs = jobs > 1 && blockedRuns === 0 ? ` of ${countText(jobs, 'job')}` : '';

@@ -64,7 +64,8 @@ export function DayHead({ nowMs, entries, frequentRuns }: HeadProps) {
   const busiest = max === 0 ? undefined : hours.find(({ count }) => count === max);
   const endMs = nowMs + 24 * hourMs;
   // The first hours have no label, because it would overlap with "Now".
-  const labelled = startsMs.slice(4).filter((atMs) => new Date(atMs).getHours() % labelHours === 0);
+  // A label in the last hour would reach beyond the card.
+  const labelled = startsMs.slice(4, -1).filter((atMs) => new Date(atMs).getHours() % labelHours === 0);
   return (
     <header>
       <div className="figures">

@@ -143,7 +143,7 @@ export function Restore({ job, version: { change }, onClose }: RestoreProps) {
           disabled={isBusy || plan === undefined}
           onClick={() => attempt(restore)}
         >
-          {isDeleted ? 'Restore job' : `Restore ${plan === undefined ? '' : count}`}{' '}
+          {isDeleted ? 'Restore job' : `Restore ${plan === undefined ? '' : count}`}
         </button>
       </div>
     </Dialog>

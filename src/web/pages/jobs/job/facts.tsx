@@ -62,7 +62,6 @@ export function Definition({ job }: { readonly job: Job }) {
   const others = flatValues(draft).filter(
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
-
   const placement = job.placement === 'parent' ? whereParentRan : <RunsOn job={job} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const { description: _shownAbove, ...metadata } = job.metadata ?? {};

@@ -38,7 +38,6 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
   const { name, displayname, owner, owner_email: email, disabled } = job;
   const command = shortCommandOf(job);
   const defining = definingJob(name);
-
   const clusterZone = useClusterZone();
   const zone = zoneLabel(job, clusterZone);
   const hoursZone = foreignZone(ownZoneOf(job) || clusterZone);

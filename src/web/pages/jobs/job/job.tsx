@@ -361,7 +361,6 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
   const { name, paused_nodes: nodes } = job;
   const failures = job.paused_after_failures ?? (nodes && job.pause_after_failures);
   const where = nodes === undefined ? '' : ` on ${countText(nodes, 'node')}`;
-
   const { attempt, error } = useAttempt();
   if (failures == null || job.disabled) return null;
   const resume = (): void =>

@@ -67,7 +67,6 @@ function blocksAround(rows: readonly { readonly index: number }[]): readonly num
 export function JobList(props: Props) {
   const { total, groups, jobAt, onSeen, selected, isSelectable, actions, handle } = props;
   const box = useRef<HTMLElement>(null);
-
   const isNarrow = useSyncExternalStore(watchWidth, () => narrow.matches);
   const placement = usePlacement();
   const bands = bandsOf(groups, total);

@@ -41,7 +41,6 @@ interface Props {
   readonly hasNoNode: boolean;
   /** Where the job runs, in words. */
   readonly place: string;
-
   readonly actions: RowActions;
 }
 
@@ -167,7 +166,7 @@ function Details({ job, hasNoNode, place, actions }: Props) {
             onClick={() => actions.run(job)}
           >
             <Icon name="run" />
-          </ActionButton>{' '}
+          </ActionButton>
           <ActionButton
             of={job}
             action={job.disabled ? 'enable' : 'disable'}

@@ -38,7 +38,6 @@ export interface Refused {
 
 const verbs = {
   run: 'Running',
-
   enable: 'Enabling',
   disable: 'Disabling',
   delete: 'Deleting',
@@ -76,7 +75,6 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
   const [undoable, setUndoable] = useState(lastChange);
   /** The runs that the latest action has started, if it was for several jobs. */
   const [started, setStarted] = useState<StartedRuns | null>(null);
-
   /** Requests a bulk change and shows its progress until it is complete. */
   const follow = async (
     { verb, of }: Omit<Doing, 'done'>,
@@ -118,7 +116,6 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
     const [first = ''] = jobs;
     const isOne = jobs.length === 1;
     setRefused(null);
-
     try {
       if (kind === 'run' && isOne) return (await runAfterAsking(first)) !== null;
       await change(kind, jobs, selection, settings);

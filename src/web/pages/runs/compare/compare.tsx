@@ -31,7 +31,6 @@ export default function ComparePage() {
     },
     placeholderData: (before) => before,
   });
-
   if (data === undefined) {
     if (error === null) return null;
     return (
@@ -71,7 +70,6 @@ export default function ComparePage() {
         </Link>
         <RerunRun run={run} className="button" />
       </div>
-
       <Suspicion comparison={data} />
       <Facts comparison={data} />
       <OutputPair

@@ -92,9 +92,9 @@ export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
           onClick={ask('rerun')}
         >
           Rerun from here…
-        </ActionButton>{' '}
+        </ActionButton>
         <ActionButton of={step} action="done" className="button" onClick={ask('done')}>
-          Mark as done…{' '}
+          Mark as done…
         </ActionButton>
       </div>
       {asked?.action === 'rerun' && <RerunStep step={asked.step} onClose={close} />}

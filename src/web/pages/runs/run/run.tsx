@@ -120,7 +120,6 @@ function useAttempts(name: string, execution: string) {
 function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | undefined }) {
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
-
   const at = runs.indexOf(run);
   const hasStop = isRunning || next !== undefined || run.running_at !== undefined;
   // Until a planned run is settled, an additional run would do its work twice.
@@ -141,7 +140,6 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
         </span>
       </RunHead>
-
       {run.warning !== undefined && <Notice>{run.warning}</Notice>}
       <SameProblem run={run} runs={runs} />
       <div className="run-body">

@@ -70,11 +70,11 @@ describe('the plan for an uploaded crontab', () => {
     expect(statesOf(plan)).toEqual(['1 name_taken web1-backup-4', '2 new web1-backup-2']);
   });
 
-  it("doesn't name jobs that the caller may not see", () => {
+  it("gives the jobs the prefix of a token, and doesn't name those that it may not see", () => {
     const api = new ApiHarness();
     api.state.setJob('web1-backup');
     const plan = planOf(api, { text: '0 1 * * * /srv/backup.sh' }, personWithRoles(api, ['operator', 'shop-']));
-    expect(statesOf(plan)).toEqual(['1 refused -']);
+    expect(statesOf(plan)).toEqual(['1 new shop-web1-backup']);
     expect(JSON.stringify(plan)).not.toContain('backup-2');
   });
 
@@ -84,6 +84,21 @@ describe('the plan for an uploaded crontab', () => {
   ])('is the same for a file with %s', (_, bytes) => {
     const api = new ApiHarness();
     expect(planOf(api, { base64: bytes.toString('base64') }).lines).toEqual(planOf(api, { text: crontab }).lines);
+  });
+
+  it('leaves placeholders to the shell, so that a second import finds no change', () => {
+    const api = new ApiHarness();
+    const text = `0 1 * * * /srv/load.sh '\${run.date}'`;
+    const plan = planOf(api, { text });
+    expect(JSON.parse(plan.lines[0]?.job?.json ?? '').executor_config.placeholders).toBe('off');
+    save(api, plan);
+    expect(planOf(api, { text }).lines.map(({ state, explanation }) => [state, explanation])).toEqual([['imported', undefined]]);
+  });
+
+  it("takes the first word in a user's crontab as the program, and gives each note its line", () => {
+    const plan = planOf(new ApiHarness(), { text: '0 1 13 * 5 backup /srv' });
+    expect(plan.system).toBe(false);
+    expect(plan.notes).toContainEqual(expect.stringMatching(/^Line 1: .* and also every Friday/));
   });
 
   it('detects a column for users, and then needs no user', () => {

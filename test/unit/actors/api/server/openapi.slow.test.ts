@@ -135,7 +135,7 @@ function withStartedRuns(api: ApiHarness): void {
   api.send('POST', '/v1/bulk-changes', { body: '{"action":"run","names":["ended"]}' });
 }
 
-const pause = '{"selector":{"owner":"billing"},"until":"06:00","reason":"upgrade"}';
+const pause = '{"selector":{"names":["ended"]},"until":"06:00","reason":"upgrade"}';
 function withPause(api: ApiHarness): void {
   api.send('POST', '/v1/schedule-pauses', { body: pause });
 }

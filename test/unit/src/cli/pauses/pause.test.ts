@@ -12,8 +12,12 @@ afterEach(() => api.close());
 
 const billing = ['--owner', 'billing'];
 
+/** A pause that selects no job is refused. */
+const createInvoices = () => api.create({ name: 'billing-eu-invoices', owner: 'billing', tags: { role: 'web', dc: 'eu' } });
+
 it('carillon pause pauses schedules, and carillon resume with the same options ends the pause', async () => {
-  const args = ['pause', ...billing, '--until', '06:00', '--reason', 'database upgrade'];
+  createInvoices();
+const args = ['pause', ...billing, '--until', '06:00', '--reason', 'database upgrade'];
   const { exitCode, out } = await api.cli(args);
   expect(exitCode).toBe(0);
   expect(out).toBe(
@@ -119,7 +123,8 @@ it('carillon resume continues the schedule of a job that was paused because of f
 });
 
 it('carillon resume ends a pause that was created with the same tags', async () => {
-  const tags = ['--tag', 'role=web', '--tag', 'dc=eu'];
+  createInvoices();
+const tags = ['--tag', 'role=web', '--tag', 'dc=eu'];
   expect((await api.cli(['pause', ...tags, '--until', '06:00'])).exitCode).toBe(0);
   expect((await api.cli(['resume', '--tag', 'role=web'])).exitCode).toBe(2);
   expect((await api.cli(['resume', ...tags])).exitCode).toBe(0);
@@ -129,7 +134,8 @@ it('carillon resume ends a pause that was created with the same tags', async () 
 it.each<[readonly string[]]>([[[]], [['--owner', 'billing']], [['--jobs', 'bill']], [['--jobs', 'billing-eu-']]])(
   'carillon resume ends a pause of a caller who is limited to some jobs, with the options %j',
   async (options) => {
-    const body = JSON.stringify({ name: 'ann', role: 'operator', jobs: 'billing-' });
+    createInvoices();
+const body = JSON.stringify({ name: 'ann', role: 'operator', jobs: 'billing-' });
     const { token } = JSON.parse(textOf(api.harness.send('POST', '/v1/tokens', { body })));
     api.harness.asksForTokens = true;
     const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
@@ -143,8 +149,9 @@ it.each([
   ['of which one includes the other', [], ['billing-', 'billing-eu-']],
   ['of which only one matches the options', ['--jobs', 'bill'], ['billing-', 'shop-']],
 ])('carillon resume ends a pause of a person with roles for two name prefixes, %s', async (_, options, prefixes) => {
-  const { harness } = api;
-  const headers = personWithRoles(harness, ...prefixes.map((prefix) => ['operator', prefix] as const));
+  createInvoices();
+const { harness } = api;
+const headers = personWithRoles(harness, ...prefixes.map((prefix) => ['operator', prefix] as const));
   api.intercept = ({ request }) => {
     Object.assign(request.headers, headers);
     return false;

@@ -1,0 +1,109 @@
+import { describe, expect, it } from 'vitest';
+import { Cluster } from './harness/cluster.ts';
+import { MINUTE_MS, timeText } from './harness/starts.ts';
+
+interface Agenda {
+  readonly entries: readonly {
+    readonly state: string;
+    readonly count: number;
+    readonly jobs: readonly { readonly key?: string; readonly trigger?: string; readonly scheduled_at?: string }[];
+  }[];
+}
+
+const onA1 = { command: 'work', tags: { node: 'a1' } };
+const textAt = async (cluster: Cluster, target: string): Promise<string> => (await cluster.request('GET', target)).text;
+
+describe('what the server tells the pages', { timeout: 120_000 }, () => {
+  it('names the key that has failed among many for one time, also after another one is repaired', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    const at = timeText(MINUTE_MS);
+    cluster.script = ({ key }) => ({ fails: ['k7', 'k21'].includes(key), output: `no mailbox for ${key}` });
+    await cluster.apply({ name: 'remind', schedule: '@manually', ...onA1 });
+    const runs = Array.from({ length: 120 }, (_, number) => ({ key: `k${number}`, at }));
+    await cluster.ask('PUT', '/v1/jobs/remind/planned-runs?create', { runs });
+    await cluster.runTo(1.5 * MINUTE_MS);
+
+    const { entries } = await cluster.ask<Agenda>('GET', '/v1/agenda');
+    expect(entries.map(({ state, count }) => `${count} ${state}`).sort()).toEqual(['118 succeeded', '2 failed']);
+    const failed = entries.find(({ state }) => state === 'failed');
+    expect(failed?.jobs.map(({ key }) => key).sort()).toEqual(['k21', 'k7']);
+
+    cluster.script = () => ({});
+    await cluster.ask('POST', '/v1/reruns', { runs: [{ job: 'remind', scheduled_at: at, id: 'plan k21' }] });
+    await cluster.runTo(2 * MINUTE_MS);
+    const attention = await textAt(cluster, '/v1/attention');
+    expect(attention).toContain('no mailbox for k7');
+    expect(attention).not.toContain('no mailbox for k21');
+    expect(await textAt(cluster, '/v1/runs/report')).not.toContain('"recovered"');
+  });
+
+  it('calls a job and its child skipped when the pause has ended', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    await cluster.apply([
+      { name: 'parent', schedule: '1 0 * * *', ...onA1 },
+      { name: 'child', after: { jobs: ['parent'] }, ...onA1 },
+    ]);
+    await cluster.must('pause parent --until 100s --on-resume skip');
+    await cluster.runTo(130_000);
+    for (const job of ['parent', 'child'])
+      expect(await cluster.ask('GET', `/v1/jobs/${job}?health=true`)).toMatchObject({ verdict: 'skipped' });
+  });
+
+  it('refuses a pause of no jobs, and names the nearest owner', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    await cluster.apply({ name: 'pay', schedule: '@daily', owner: 'finance', ...onA1 });
+    const pause = (selector: object) =>
+      cluster.ask('POST', '/v1/schedule-pauses', { selector, until: timeText(60 * MINUTE_MS) });
+    await expect(pause({ owner: 'Finance' })).rejects.toThrow('did you mean the owner finance?');
+    await expect(pause({ jobs: ' ' })).rejects.toThrow();
+    expect(await cluster.ask('GET', '/v1/schedule-pauses')).toEqual([]);
+  });
+
+  it('says until when work waits for the hours of its job, and where it comes from', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    cluster.script = () => ({ fails: true });
+    const hours = '00:00-00:04; 22:00-23:00';
+    await cluster.apply({ name: 'load', schedule: '1,2,3 0 * * *', latest_only: false, hours, ...onA1 });
+    await cluster.runTo(5 * MINUTE_MS);
+    await cluster.must('run load --queue --detach --yes');
+    const range = `from=${timeText(0)}&to=${timeText(4 * MINUTE_MS)}`;
+    await cluster.ask('POST', '/v1/jobs/load/backfill', { due_times: [1, 2, 3].map((at) => timeText(at * MINUTE_MS)) });
+    await cluster.runFor(5_000);
+
+    const opening = expect.stringContaining('T22:00:00');
+    expect(await cluster.ask('GET', `/v1/jobs/load/backfill?${range}`)).toMatchObject({
+      opens_at: opening,
+      under_way: { waits_until: opening },
+    });
+    const { entries } = await cluster.ask<Agenda>('GET', `/v1/agenda?from=${timeText(0)}&to=${timeText(1_400 * MINUTE_MS)}`);
+const origins = entries.flatMap(({ state, jobs }) => (state === 'failed' ? [] : jobs.flatMap((job) => job.trigger ?? [])));
+    expect(origins.sort()).toEqual(['backfill', 'backfill', 'backfill', 'manual']);
+  });
+
+  it('warns of a second run beside an active one, and names the removal of its node', async () => {
+    const cluster = await Cluster.start({ agents: 2 });
+    cluster.script = () => ({ runMs: 100 * MINUTE_MS });
+    await cluster.apply({ name: 'long', schedule: '1 0 * * *', concurrency: 'allow', ...onA1 });
+    expect(await cluster.ask('GET', '/v1/jobs/long/obstacles')).toMatchObject({ notes: [] });
+    await cluster.runTo(70_000);
+    expect(await textAt(cluster, '/v1/jobs/long/obstacles')).toContain('both will run at the same time');
+
+    cluster.crashHost('a1');
+    await cluster.runFor(20_000);
+    await cluster.must('nodes remove a1 --yes');
+    await cluster.runTo(5 * MINUTE_MS);
+    expect(await textAt(cluster, '/v1/jobs/long/why?brief')).toContain('a1 was removed from the cluster');
+    expect(await textAt(cluster, '/v1/problems')).toContain('Node a1 was removed');
+  });
+
+  it('keeps the error of a job that is disabled after its failure, and offers no rerun', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    cluster.script = () => ({ fails: true, output: 'disk is full' });
+    await cluster.apply({ name: 'dump', schedule: '1 0 * * *', latest_only: false, ...onA1 });
+    await cluster.runTo(70_000);
+    await cluster.ask('POST', '/v1/jobs/dump/toggle');
+    await cluster.runFor(5_000);
+    expect(await textAt(cluster, '/v1/attention')).toContain('disk is full');
+    expect(await cluster.ask('GET', '/v1/not-repeated-runs')).toMatchObject({ runs: [{ actions: ['dismiss'] }] });
+  });
+});

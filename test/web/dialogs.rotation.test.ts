@@ -1,0 +1,141 @@
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cluster } from '../simulation/actions/harness/cluster.ts';
+import { MINUTE_MS, timeText } from '../simulation/actions/harness/starts.ts';
+import { needsBrowser, openBrowser } from './support/browser.ts';
+import { open } from './support/job-form.ts';
+import { takePicture } from './support/pictures.ts';
+import { SimulatedSite } from './support/simulated-site.ts';
+
+const manual = { schedule: '@manually', command: 'work', tags: { node: 'a1' } };
+
+describe('dialogs and forms', needsBrowser, () => {
+  const site = new SimulatedSite();
+  let browser: Browser;
+  let page: Page;
+  beforeAll(async () => {
+    [browser] = await Promise.all([openBrowser(), site.start()]);
+    site.show(await Cluster.start({ agents: 2 }));
+    ({ page } = await site.open(browser));
+  });
+  afterAll(async () => {
+    await browser.close();
+    site.close();
+  });
+
+  const ask = (method: string, target: string, json?: object) => site.use((cluster) => cluster.ask(method, target, json));
+  const apply = (jobs: object) => site.use((cluster) => cluster.apply(jobs));
+  const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
+  const inDialog = (text: string | RegExp) => page.getByRole('dialog').getByText(text).waitFor();
+
+  it('warn about a job that was created after the page of the nodes was loaded', async () => {
+    await site.go(page, 'nodes');
+    await click('More for a2');
+    await apply({ ...manual, name: 'only-there', tags: { node: 'a2' } });
+    await page.getByRole('menuitem', { name: 'Drain…' }).click();
+    await inDialog('only-there');
+  });
+
+  it('ask before a planned run is cancelled', async () => {
+    await apply({ ...manual, name: 'remind' });
+    await ask('PUT', '/v1/jobs/remind/planned-runs?create', { runs: [{ key: 'ann', at: timeText(600 * MINUTE_MS) }] });
+    await site.go(page, 'jobs/remind');
+    await click(/^Cancel…\s*: ann/);
+    await inDialog('Cancel this planned run?');
+    expect(await ask('GET', '/v1/jobs/remind/planned-runs')).toHaveLength(1);
+  });
+
+  it('keep the lines of a variable, and the change of another tab', async () => {
+    await ask('PUT', '/v1/vars/hosts', { value: 'a\nb' });
+    await site.go(page, 'settings#variables');
+    await click('Edit hosts');
+    await click('Save');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    expect(await ask('GET', '/v1/vars')).toMatchObject([{ value: 'a\nb' }]);
+
+    await site.settle(page);
+    await click('Edit hosts');
+    await ask('PUT', '/v1/vars/hosts', { value: 'c' });
+    await click('Save');
+    await inDialog('This variable was changed in the meantime');
+    expect(await ask('GET', '/v1/vars')).toMatchObject([{ value: 'c' }]);
+  });
+
+  it('refuse a line of a calendar with several dates', async () => {
+    await site.go(page, 'settings#calendars');
+    await click('New calendar');
+    await page.getByLabel('Name', { exact: true }).fill('closed');
+    await page.getByLabel('Days, one per line').fill('2027-12-24 - 2027-12-31 Closed');
+    await click('Save');
+    await inDialog('write each day in a line of its own');
+  });
+
+  it('name the jobs of a channel that is deleted', async () => {
+    await ask('PUT', '/v1/webhooks/chat', { url: 'http://chat.invalid/hook' });
+    await site.go(page, 'settings#alerts');
+    await click('More for chat');
+    await apply({ ...manual, name: 'talks', notify: { to: ['chat'] } });
+    await page.getByRole('menuitem', { name: 'Delete…' }).click();
+    await inDialog('talks');
+  });
+
+  it('keep the result of a rerun that fails again', async () => {
+    await site.use(async (cluster) => {
+      cluster.script = () => ({ fails: true });
+      await cluster.apply({ ...manual, name: 'broken', schedule: '1,2 0 * * *', latest_only: false });
+      await cluster.runTo(3 * MINUTE_MS);
+    });
+    await site.go(page, 'problems');
+    await click('Rerun all…');
+    await site.settle(page);
+    await page.locator('.dialog-buttons button').last().click();
+    await site.settle(page);
+    await site.use((cluster) => cluster.runFor(20_000));
+    site.reportEvent();
+    await page.getByLabel('Result of the rerun').getByText('2 runs, 2 failed').waitFor();
+    await takePicture(page, 'rerun-result');
+  });
+
+  it("show the due times of a backfill in the job's time zone", async () => {
+    await apply({ ...manual, name: 'berlin', schedule: '0 2 * * *', timezone: 'Europe/Berlin' });
+    await site.go(page, 'jobs/berlin');
+    await click('More for berlin');
+    await page.getByRole('menuitem', { name: /^Backfill/ }).click();
+    await inDialog('Europe/Berlin');
+    expect(await page.getByRole('dialog').innerText()).toMatch(/ 0?2:00/);
+    await takePicture(page, 'backfill-zone');
+  });
+
+  it('cut off neither a local time, a reason beside parameters nor a label of Schedule', async () => {
+await site.use(async (cluster) => {
+  await cluster.apply({ ...manual, name: 'far', schedule: '0 22 * * *', timezone: 'America/Los_Angeles', params: { table: 'orders' } });
+  cluster.script = () => ({ fails: true });
+  await cluster.must('run far --param table=customers --detach --yes');
+  await cluster.runFor(5_000);
+});
+const cutOff = `[...document.querySelectorAll('.due span, .runs td[title], .agenda')]
+  .filter((one) => one.scrollWidth > one.clientWidth + 1).map((one) => one.textContent)`;
+for (const path of ['jobs/far', 'schedule']) {
+  await site.go(page, path);
+  await page.locator('.due, .agenda').first().waitFor();
+  await site.settle(page);
+  await takePicture(page, path.replace('/', '-'));
+  expect(await page.evaluate(cutOff)).toEqual([]);
+}
+});
+
+it.each([ ['Failures', 'Retry interval', '30s', /retries/i],
+    ['Limits', 'Pool', 'nowhere', /pool/i],
+    ['Hours', 'Allowed hours, one per line', 'except SAT; SUN', /except/],
+  ])('show the refusal of a value in "%s" at its field', async (section, label, value, reason) => {
+    await site.go(page, 'jobs/berlin/edit');
+    await open(page, section);
+    const field = page.getByLabel(label, { exact: true });
+    await field.fill(value);
+    await click('Save changes');
+    await field.and(page.locator('[aria-invalid="true"]')).waitFor();
+    expect(await page.locator('.field', { has: field }).innerText()).toMatch(reason);
+    await takePicture(page, `refusal-${section}`);
+    page.once('dialog', (question) => void question.accept());
+  });
+});
