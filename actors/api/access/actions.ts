@@ -9,7 +9,7 @@ import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import type { Run } from '../../../src/state/runs/records.ts';
 import { isRunningAgain } from '../../../src/state/runs/results/run-results.ts';
-import { findOutdatedReason } from '../../../src/state/runs/unrepeated/latest-only.ts';
+import { findOutdatedReason, mayBeChosen } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Caller, mayUse } from './authentication.ts';
@@ -96,7 +96,7 @@ export const runActions = ['stop', 'rerun', 'dismiss', 'done'] as const;
 type RunAction = (typeof runActions)[number];
 
 export const isRepeatable = (job: JobRecord, work: Parameters<typeof findOutdatedReason>[1] | null): boolean =>
-  isStartable(job) && (work === null || findOutdatedReason(job, work) === null);
+  isStartable(job) && (work === null || findOutdatedReason(job, work) === null || mayBeChosen(job, work));
 
 export const actionsOfListed = (caller: Caller | null, job: JobRecord, listed: UnrepeatedRun): readonly RunAction[] =>
   offered(caller, job.name, {

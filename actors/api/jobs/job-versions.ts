@@ -4,11 +4,12 @@ import { isJsonObject } from '../../../src/encoding/json-object.ts';
 import type { Schema } from '../../../src/encoding/json-schema.ts';
 import { listOf, named, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { definedPart } from '../../../src/state/jobs/definition/defined-part.ts';
+import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services, shownJob } from '../server/services.ts';
+import { findJob, type Services } from '../server/services.ts';
 import {
   applyVersion,
   type Changing,
@@ -22,6 +23,7 @@ import {
 } from './job-changes.ts';
 import { jobSchema } from './job-schemas.ts';
 import { mergeEdits } from './merge-edits.ts';
+import { hideFrom } from './shown-secrets.ts';
 
 type Versions = Pick<Services, 'state' | 'secrets'>;
 
@@ -58,17 +60,15 @@ const getJobVersion = route('GET /v1/jobs/:job/version', {
   summary: 'Get a job with its `version`. Saving it with `?version=` then fails if somebody else has changed it.',
   access: 'viewer of the job',
   needsLatestState: () => true,
-
   answers: {
     200: ['The job and its version.', objectOf({ version: text, job: jobSchema })],
   },
   errors: ['job_not_found'],
-  handle({ path }, services: Versions) {
+  handle({ path, caller }, services: Versions) {
     const job = findJob(services, path.job);
     return {
       version: versionOf(services, job),
-
-      job: JSON.parse(shownJob(services, job)),
+      job: JSON.parse(jobJson(hideFrom(services.secrets, caller, job))),
     };
   },
 });
@@ -109,9 +109,9 @@ const mergeJob = route('POST /v1/jobs/:job/merge', {
     ],
   },
   errors: ['job_not_found'],
-  handle({ path, body: { base, edited, version } }, services: Versions) {
+  handle({ path, body: { base, edited, version }, caller }, services: Versions) {
     const job = findJob(services, path.job);
-    const stored = definedPart(JSON.parse(shownJob(services, job)));
+    const stored = definedPart(JSON.parse(jobJson(hideFrom(services.secrets, caller, job))));
     const hidden = version === undefined ? [] : findHiddenChanges(services, job, version);
     const { job: merged, differences } = mergeEdits({ base, mine: edited, theirs: stored }, hidden);
     return {

@@ -95,6 +95,7 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   bodyBytes: 2 * limits.webhookBytes,
   query: versionQuery,
   body: objectOf({
+    name: optional({ ...text, description: 'The same as in the path, so that a listed webhook can be sent back.' }),
     url: templates.url,
     headers: optional(templates.headers),
     body: { ...templates.body, default: '' },
@@ -105,10 +106,11 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   answers: { 200: ['The webhook.', schema] },
   errors: [entryChanged, 'servers_too_old', ...writeCodes],
   handle(
-    { path, query, body: { url, headers = [], body, accepted, sign } },
+    { path, query, body: { name = path.webhook, url, headers = [], body, accepted, sign } },
     services: Pick<Services, 'state' | 'node' | 'writes'>,
   ) {
-    const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted, ...(sign ? { sign } : {}) };
+    if (name !== path.webhook) reject('name', `the body has the name ${name}, but the path ${path.webhook}`);
+    const webhook: NamedWebhook = { name, url, headers, body, accepted, ...(sign ? { sign } : {}) };
     if (!isWebhookName(webhook.name))
       reject(
         'name',

@@ -196,7 +196,6 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       ...(holdsPlanned && { holdsPlanned }),
       ...(holdsPlanned === undefined && !isUpgradingFrom013(state) && usualHold),
     };
-
     const begin = propose<ValueOf<typeof pauseSchema>>(
       writes,
       { type: 'pauseSchedules', pause },
@@ -205,7 +204,7 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
           const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
           const others = state.list('schedulePauses').filter((other) => other.id !== id);
           runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
-            runInSlices(countHeldRuns(state, pause), after, (held) =>
+            runInSlices(countHeldRuns(state, pause, 'requested'), after, (held) =>
               answer({ ...shown, planned_runs: planned || undefined, waiting_runs: held || undefined }),
             ),
           );

@@ -132,7 +132,7 @@ export const respondAfterChain =
   (call: Call, services: ChainReads, run: RunRef, waitMs: number) =>
   ({ reply, refuse }: Responder<ValueOf<typeof runWithOutput>>): void => {
     const done = (chain: Caused): void =>
-      reply(() => ({ ...runWithOutputJson(services, run.job, run.runStamp), chain }));
+      reply(() => ({ ...runWithOutputJson(services, call.caller, run.job, run.runStamp), chain }));
     call.onAborted(awaitCausedSteps(services, { run, caller: call.caller, waitMs, done, refuse }));
   };
 

@@ -24,7 +24,7 @@ export const needsValues = ({ params = [] }: Pick<Job, 'params'>): boolean =>
 
 interface Props {
   readonly job: ListedJob;
-/** The input of the run to repeat. Undefined to start with the job's default values. */
+  /** The input of the run to repeat. Undefined to start with the job's default values. */
   readonly input?: RunInput | undefined;
   readonly onClose: () => void;
   readonly onStarted: () => void;
@@ -55,10 +55,6 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
     const path = { job: job.name };
     const body: RunInput = { params: values, ...(mayChange ? Object.fromEntries(changed) : {}) };
     attempt(async () => {
-      // The server runs a changed command as it is, and doesn't restore the passwords that it has hidden.
-      const hasMark = (text: string | undefined): boolean => text?.includes('***') === true;
-      if (job.metadata?.crontab !== undefined && (hasMark(body.command) || hasMark(body.env)))
-        throw new Error('Replace *** with the password, or undo your change');
       if (start === null) {
         const options = { isPerNode: job.per_node === true, seenNotes: notes };
         if ((await runAfterAsking(job.name, body, options)) === null) return;

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { visible } from '../../../encoding/visible-text.ts';
+import { listed as listNames } from '../../../state/jobs/checks/job-set.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { type ApiClient, codeOf, sentenceOf, withApi } from '../../client/api-client.ts';
 import { eachAtOnce } from '../../client/each-at-once.ts';
@@ -17,6 +18,7 @@ import { calendarNotes } from './calendar-notes.ts';
 import { checkPlan, checkPlanWithoutServer } from './check-plan.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
+import { withComparablePasswords } from './hidden-passwords.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
@@ -60,7 +62,6 @@ interface ApplyOptions extends DiffOptions {
  */
 const linesBeforeQuestion = 60;
 const maxRefusals = 20;
-const maxListedNames = 20;
 
 export function addApplyCommand(parent: Command, host: CliHost): void {
   const apply = parent
@@ -177,7 +178,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const mayAsk = !yes && !dryRun;
     const placed = await withChosenNodes(zoned, stored, mayAsk, client, host);
     const chosen = await withChosenShells(placed, stored, mayAsk, host);
-    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: chosen }, stored);
+    const comparable = await withComparablePasswords(chosen, stored, client);
+    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: comparable }, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
       filed: read.settings,
@@ -247,10 +249,7 @@ function checkThatItCanAsk(isPiped: boolean, { terminal }: CliHost): void {
   if (terminal.ask === null) throw new CliError(`can't ask for confirmation without a terminal: ${advice}`);
 }
 
-const listed = (names: readonly string[]): string => {
-  const more = names.length - maxListedNames;
-  return `${names.slice(0, maxListedNames).map(visible).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-};
+const listed = (names: readonly string[]): string => visible(listNames(names));
 
 /**
  * Prints notes about jobs of imported crontabs: those that are missing from the files, those that stay enabled or

@@ -59,9 +59,13 @@ export function* findUselessDays(
   schedule: string,
   dueTimesOf: (schedule: string) => Iterable<number>,
 ): Generator<string> {
+  if (!/[LWB#]/i.test(schedule)) return;
   const daysOf = (day: string, weekday: string): string => {
     const days: number[] = [];
-    for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) if (days.push(atMs) === COMPARED_DAYS) break;
+    for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) {
+      days.push(atMs);
+      if (days.length === COMPARED_DAYS) break;
+    }
     return days.join();
   };
   for (const { fields, weeks } of expressionsIn(schedule)) {
@@ -197,7 +201,8 @@ const weekdayNames = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'F
 
 function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   const [second, minute, hour, day, month, weekday] = fields;
-  if (day === '*' || day === '?') return;
+  // Without a weekday, only a step can be a mistake, so the fields of most schedules don't have to be parsed.
+  if (day === '*' || day === '?' || (weekday === '*' && !day.includes('/'))) return;
   const days = valuesOf(day, fieldKinds.dayOfMonth);
   const weekdays = valuesOf(weekday, fieldKinds.dayOfWeek);
   if (hasRelativeAlternative(fields) || (days?.star === false && weekdays?.star === false)) {
