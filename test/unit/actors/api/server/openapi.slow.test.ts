@@ -135,7 +135,7 @@ function withStartedRuns(api: ApiHarness): void {
   api.send('POST', '/v1/bulk-changes', { body: '{"action":"run","names":["ended"]}' });
 }
 
-const pause = '{"selector":{"owner":"billing"},"until":"06:00","reason":"upgrade"}';
+const pause = '{"selector":{"names":["ended"]},"until":"06:00","reason":"upgrade"}';
 function withPause(api: ApiHarness): void {
   api.send('POST', '/v1/schedule-pauses', { body: pause });
 }
@@ -783,7 +783,28 @@ const changeCases: Case[] = [
     })),
   { ask: 'GET /v1/jobs/ended/changes', given: toggled },
   { ask: 'GET /v1/jobs/none/changes', code: 'job_not_found' },
-  { ask: 'GET /v1/jobs/ended/version?since=earlier' },
+  { ask: 'GET /v1/jobs/ended/version' },
+  { ask: 'POST /v1/jobs/ended/merge', body: '{"base":{},"edited":{"retries":1},"version":"earlier"}' },
+  { ask: 'POST /v1/jobs/ended/merge', body: '{"base":1,"edited":{}}', code: 'job_invalid' },
+  { ask: 'POST /v1/jobs/none/merge', body: '{"base":{},"edited":{}}', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/ended/changes/0/restore', given: toggled },
+  { ask: 'GET /v1/jobs/ended/changes/77/restore', code: 'change_not_found' },
+  { ask: 'POST /v1/deletion-plans', body: '{"names":["ended"]}' },
+  { ask: 'POST /v1/deletion-plans', body: '{}', code: 'job_invalid' },
+  { ask: 'POST /v1/schedule-pauses/plan', body: '{}' },
+  { ask: 'POST /v1/schedule-pauses/plan', body: '{"selector":{"owner":"nobody"}}', code: 'pause_invalid' },
+  { ask: 'GET /v1/webhooks/ops/users' },
+  { ask: 'GET /v1/allowed-routes' },
+  { ask: 'PUT /v1/pools/db?version=earlier', body: '{"size":1}', code: 'entry_changed' },
+  { ask: 'PUT /v1/vars/region?version=earlier', body: '{"value":""}', code: 'entry_changed' },
+  { ask: 'PUT /v1/secrets/token?version=earlier', body: '{"value":"long enough"}', code: 'entry_changed' },
+  { ask: 'PUT /v1/calendars/closed?version=earlier', body: '{"days":[]}', code: 'entry_changed' },
+  { ask: 'PUT /v1/webhooks/ops?version=earlier', body: '{"url":"https://example.com"}', code: 'entry_changed' },
+  {
+    ask: 'PUT /v1/summaries/night?version=earlier',
+    body: '{"at":"07:30","to":["mail:ann@example.com"]}',
+    code: 'entry_changed',
+  },
   { ask: 'GET /v1/jobs/none/version', code: 'job_not_found' },
   ...settingRoutes.map((ask) => ({
     ask: `${ask}?version=earlier`,
