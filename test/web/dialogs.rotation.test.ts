@@ -23,7 +23,8 @@ describe('dialogs and forms', needsBrowser, () => {
     site.close();
   });
 
-  const ask = (method: string, target: string, json?: object) => site.use((cluster) => cluster.ask(method, target, json));
+  const ask = (method: string, target: string, json?: object) =>
+    site.use((cluster) => cluster.ask(method, target, json));
   const apply = (jobs: object) => site.use((cluster) => cluster.apply(jobs));
   const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
   const inDialog = (text: string | RegExp) => page.getByRole('dialog').getByText(text).waitFor();
@@ -107,24 +108,31 @@ describe('dialogs and forms', needsBrowser, () => {
   });
 
   it('cut off neither a local time, a reason beside parameters nor a label of Schedule', async () => {
-await site.use(async (cluster) => {
-  await cluster.apply({ ...manual, name: 'far', schedule: '0 22 * * *', timezone: 'America/Los_Angeles', params: { table: 'orders' } });
-  cluster.script = () => ({ fails: true });
-  await cluster.must('run far --param table=customers --detach --yes');
-  await cluster.runFor(5_000);
-});
-const cutOff = `[...document.querySelectorAll('.due span, .runs td[title], .agenda')]
+    await site.use(async (cluster) => {
+      await cluster.apply({
+        ...manual,
+        name: 'far',
+        schedule: '0 22 * * *',
+        timezone: 'America/Los_Angeles',
+        params: { table: 'orders' },
+      });
+      cluster.script = () => ({ fails: true });
+      await cluster.must('run far --param table=customers --detach --yes');
+      await cluster.runFor(5_000);
+    });
+    const cutOff = `[...document.querySelectorAll('.due span, .runs td[title], .agenda')]
   .filter((one) => one.scrollWidth > one.clientWidth + 1).map((one) => one.textContent)`;
-for (const path of ['jobs/far', 'schedule']) {
-  await site.go(page, path);
-  await page.locator('.due, .agenda').first().waitFor();
-  await site.settle(page);
-  await takePicture(page, path.replace('/', '-'));
-  expect(await page.evaluate(cutOff)).toEqual([]);
-}
-});
+    for (const path of ['jobs/far', 'schedule']) {
+      await site.go(page, path);
+      await page.locator('.due, .agenda').first().waitFor();
+      await site.settle(page);
+      await takePicture(page, path.replace('/', '-'));
+      expect(await page.evaluate(cutOff)).toEqual([]);
+    }
+  });
 
-it.each([ ['Failures', 'Retry interval', '30s', /retries/i],
+  it.each([
+    ['Failures', 'Retry interval', '30s', /retries/i],
     ['Limits', 'Pool', 'nowhere', /pool/i],
     ['Hours', 'Allowed hours, one per line', 'except SAT; SUN', /except/],
   ])('show the refusal of a value in "%s" at its field', async (section, label, value, reason) => {

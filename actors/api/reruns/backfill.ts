@@ -50,6 +50,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, replyInSlices, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { repeatedBy, repetitionsOf } from './repetitions.ts';
+import { estimateStretchedEnd, stretchedEnd } from './stretched-end.ts';
 
 export const limits = {
   /** Maximum number of due times in one backfill. */
@@ -70,6 +71,10 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
   query: {
     from: { ...localTime, description: "First due time: a time, or a day in the job's time zone." },
     to: { ...localTime, description: 'Last due time, or last day (inclusive). Default: now.' },
+    cycles: {
+      ...integer(1, limits.backfillDueTimes),
+      description: 'For `ends_at`: the number of runs that follow each other.',
+    },
   },
   answers: {
     200: [
@@ -94,6 +99,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
               repeated_by: optional(repeatedBy),
             }),
           ),
+          ends_at: stretchedEnd,
           opens_at: optional({
             ...time,
             description: "Only outside the job's `hours`: until then, the runs of a backfill wait.",
@@ -129,6 +135,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     return {
       due_times: dueTimesJson(services, job, range),
       opens_at: opensAt,
+      ends_at: estimateStretchedEnd(services, job, query.cycles ?? 0),
       under_way: backfill && {
         total: backfill.total,
         left: backfill.left.length,

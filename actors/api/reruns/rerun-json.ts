@@ -47,6 +47,7 @@ import type { Services } from '../server/services.ts';
 import { parentInputOf } from './parent-input.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
+import { stretchedEnd } from './stretched-end.ts';
 
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
@@ -151,6 +152,7 @@ export const planSchema = objectOf({
         owner: text,
         follows: flag,
         opens_at: optional({ ...time, description: 'If its steps would wait for its `hours`: when these open.' }),
+        ends_at: stretchedEnd,
       }),
     ),
     description: 'The jobs in this plan, with their owners. `follows`: the job starts when other ones have succeeded.',

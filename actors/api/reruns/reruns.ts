@@ -159,7 +159,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     function* show(plan: RerunPlan): TimeSliced<ValueOf<typeof planSchema>> {
       const { state, nowMs } = services;
       const caused = yield* findCausedRuns({ state, nowMs: nowMs() }, plan, pauseTestFor(caller));
-      const jobs = yield* plannedJobs(services, plan, { fresh, caused }, isVisible);
+      const jobs = yield* plannedJobs(services, plan, { fresh, caused, cyclesAtOnce: body.at_once ?? 1 }, isVisible);
       const shown = planJson(services, request, plan, isVisible);
       const withoutNodes = yield* notesOnMissingNodes(services, plan, isVisible);
       const notes = [

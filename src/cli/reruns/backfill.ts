@@ -12,6 +12,7 @@ import { addParam, paramTexts } from '../runs/params.ts';
 import { readHealth, warnOfPausedSteps } from '../runs/run-warnings.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
+import { describeEnd } from './closed-jobs.ts';
 
 type DueTime = Answer<'GET /v1/jobs/{job}/backfill'>['due_times'][number];
 
@@ -103,6 +104,11 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
     );
   if (uncertain > 0 && times.length === 0) return;
   if (times.length > 0) warnOfPausedSteps(await readHealth(client, name), host);
+  const cycles = Math.ceil(times.length / Number(atOnce));
+  if (cycles > 1 && cycles <= times.length && !json) {
+    const path = jobPath(name, `/backfill?cycles=${cycles}`);
+    host.output.error(describeEnd(name, objectIn(await client.ask({ method: 'GET', path, about })).ends_at));
+  }
   if (known.length === 0) host.output.error(`${visible(name)} was not scheduled to run in this period\n`);
   else if (times.length === 0)
     host.output.error(

@@ -13,7 +13,7 @@ import { singleRows } from '../show/groups.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
 import { keyOption, onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
-import { describeClosedJobs } from './closed-jobs.ts';
+import { describeClosedJobs, describeStretchedPlan } from './closed-jobs.ts';
 import { dateHelp } from './done.ts';
 import { awaitRerun, type Rerun, readRerun, rerunPath } from './progress.ts';
 import { addRepeatOptions, type RepeatOptions, refuseOtherOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
@@ -174,7 +174,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const steps = objectsOf(plan, 'steps');
   if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
   else if (!json) showPlan(plan, host);
-  host.output.error(describeClosedJobs(plan, options));
+  host.output.error(describeClosedJobs(plan, options) + describeStretchedPlan(plan, options));
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
   await refuseUnknownJobs(client, unplanned);

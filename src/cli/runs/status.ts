@@ -111,7 +111,8 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
-    if (nodes !== null) host.output.out(nodesText(nodes, time, host, waitLines.length + runningLines.length > 0));
+    const isAtWork = waitLines.length + runningLines.length > 0 || latest.outcome === 'waiting';
+    if (nodes !== null) host.output.out(nodesText(nodes, time, host, isAtWork));
     host.output.out(await readUndeliveredText(client, name));
     host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
     if (executions.length === 0) return;

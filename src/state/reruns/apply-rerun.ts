@@ -1,6 +1,7 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { Change } from '../machine/changes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { runnableOf } from '../pauses/pause-rules.ts';
@@ -25,11 +26,14 @@ import { rerunKey } from './step-keys.ts';
 import { requestOfStep } from './step-requests.ts';
 
 export const limits = {
-  /** Maximum number of unfinished reruns. */
-  activeReruns: 20,
+  /** Maximum number of unfinished reruns. Each can wait for days, for its hours or for a node. */
+  activeReruns: 200,
   /** A rerun starts no step while this many earlier ones have to wait, because each end of a run checks all of them. */
   waitingStepsAhead: 1_000,
 } as const;
+
+/** Upgrading from 0.13: its limit. */
+const FORMER_ACTIVE_RERUNS = 20;
 
 export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandResult {
   const { nowNs, plan, who, request, atOnce, steps, kind = 'rerun' } = command;
@@ -71,9 +75,11 @@ function refuseOverlap(
         `rerun ${other.id} of ${other.who} includes job ${job}: wait for it, or stop it`,
       );
   }
-  if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
-    return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
-  return null;
+  const most = isUpgradingFrom013(ledger) ? FORMER_ACTIVE_RERUNS : limits.activeReruns;
+  const unfinished = ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null);
+  if (unfinished.length < most) return null;
+  const advice = `wait for one, or stop the oldest with: carillon rerun ${unfinished[0]?.id} --stop`;
+  return refused('limit_reached', `there are already ${most} unfinished reruns: ${advice}`);
 }
 
 function isBesideHeldRerun(ledger: Ledger, rerun: Rerun, job: JobName, steps: readonly PlannedStep[]): boolean {

@@ -289,3 +289,18 @@ it('a join runs although the hours of a parent hold it for longer than `within`'
   for (const time of ['08:01', '09:01', '20:01', '22:01']) await jumpTo(at(time));
   expect([cluster.starts.map(({ job }) => job), await notDone()]).toEqual([['extract', 'prices', 'load'], []]);
 });
+
+it.each(['rerun --not-done', 'jobs backfill extract --from 2026-01-01'])(
+  '%s says when it ends if the hours of a step stretch it over days',
+  slow,
+  async (command) => {
+    const { cluster } = await scene();
+    await cluster.apply([extract, { ...load, hours: '00:00-00:10' }]);
+    cluster.script = ({ job }) => (job === 'load' ? { runMs: 6 * MINUTE_MS } : { fails: true });
+    await cluster.must('run load --detach --yes');
+    await cluster.runTo(at('00:11'));
+    // Two of the three loads can start in an opening.
+    expect((await cluster.must(command)).text).toContain('the cycles of extract last until about 2026-01-03T00:06');
+    expect((await cluster.must(`${command} --at-once 3`)).text).not.toContain('last until');
+  },
+);

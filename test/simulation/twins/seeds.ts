@@ -26,7 +26,7 @@ export function drawHistory(seed: number): History {
 /** All of these are known to agree: 100 histories of minutes, 100 of days, and some of each with `hours` or batches. */
 export const agreeingSeeds = {
   minutes: [...range(1, 38), 45, 77, ...range(200, 259)],
-  days: range(FIRST_SEED_OF_DAYS, 1_100),
+  days: [...range(FIRST_SEED_OF_DAYS, 1_100), ...range(1_200, 1_219), 7_325, 7_328],
   hours: [...range(10_001, 10_012), ...range(11_001, 11_012)],
   batches: [...range(20_009, 20_014), ...range(21_017, 21_030)],
 } as const;

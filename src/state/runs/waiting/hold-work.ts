@@ -1,8 +1,17 @@
-import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import {
+  type JobName,
+  type Stamp,
+  type WallMs,
+  type WallNs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { scheduleLimits } from '../../schedules/limits.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import type { AssignItem } from '../command-fields.ts';
 import { isExclusive, isFirstAttempt } from '../launch/launch-rules.ts';
@@ -66,12 +75,19 @@ export function awaitsTurnAfterHold(
 ): boolean {
   if (work.awaits === undefined || !isExclusive(job) || planKeyOf(run) !== undefined || hasAnyAttempt(run))
     return false;
-  if (countActiveRuns(ledger, job) === 0) return false;
   const sinceMs = wallMsOf(nowNs);
+  const isActive = countActiveRuns(ledger, job) > 0;
+  if (!isActive && (run.turn === undefined || !isAboutToLaunch(job, sinceMs))) return false;
   const waiting: UnplacedWork =
-    run.pending === 1
+    isActive && run.pending === 1
       ? { ...withoutHold(work), waits: { for: 'queue', sinceMs } }
-      : { ...work, dueAtMs: wallMs(sinceMs + PARTS_RETRY_MS) };
+      : { ...work, dueAtMs: wallMs(sinceMs + (isActive ? PARTS_RETRY_MS : scheduleLimits.punctualMs)) };
   openUnplacedWork(ledger, waiting, job, out);
   return true;
+}
+
+/** Hours often open at a due time. Work that started a moment before that run would be replaced by it, or make it be skipped. */
+function isAboutToLaunch({ next, concurrency }: JobRecord, nowMs: WallMs): boolean {
+  const lateMs = nowMs - wallMsOfInstant(next);
+  return concurrency !== 'queue' && lateMs >= 0 && lateMs < scheduleLimits.punctualMs;
 }

@@ -70,10 +70,15 @@ export class WorkRules {
   }
 
   /** A node that no longer matches counts for nothing. */
-  #partsOf({ nodes }: Due): readonly (string | null)[] {
+  #partsOf({ forMs, nodes }: Due): readonly (string | null)[] {
     if (nodes === null || nodes.length === 0) return [null];
     const { acts, nowMs } = this.#cluster;
-    return nodes.filter((node) => hasAgentTag(acts, node, nowMs));
+    // A node that stops matching owes nothing any more, even if it matches again later.
+    const timesMs = [
+      nowMs,
+      ...acts.flatMap(({ atMs, line }) => (line.startsWith('nodes tag') && atMs > forMs ? atMs + 1 : [])),
+    ];
+    return nodes.filter((node) => timesMs.every((atMs) => hasAgentTag(acts, node, atMs)));
   }
 
   #startsOf({ name }: Definition): readonly Start[] {
