@@ -3,7 +3,6 @@ import { executionId, type JobName, nodeName, stamp, type WallMs, wallMsOf, wall
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
-import { cordonEffect } from '../nodes/live-tags.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import type { Ending } from '../runs/attempts/endings.ts';
 import { plainEnding } from '../runs/attempts/endings.ts';
@@ -20,6 +19,7 @@ import { releasedMsOf } from '../runs/timing/held-work.ts';
 import {
   causeOf,
   causeOfFailure,
+  causeOfHost,
   causeOfMissingNode,
   causeOfObstacle,
   causeOfReason,
@@ -63,19 +63,21 @@ const noEnding = plainEnding({ code: 'error', value: '' });
 /** Number of further nodes whose errors are stored with a failed run. */
 export const NAMED_NODES = 10;
 
-function endingOf(runs: RunLedger, attempt: ExecutionRecord): Ending | null {
+type RunReads = Pick<RunLedger, 'output' | 'executionsOf'>;
+
+function endingOf(runs: RunReads, attempt: ExecutionRecord): Ending | null {
   const outputPart = (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
   return readFailure({ outputPart }, attempt);
 }
 
 /** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
-export function failureOfAttempt(runs: RunLedger, job: JobName, attempt: ExecutionRecord) {
+export function failureOfAttempt(runs: RunReads, job: JobName, attempt: ExecutionRecord) {
   const ending = endingOf(runs, attempt) ?? noEnding;
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
 
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
-export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause, job = run.job): Trouble {
+export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);
@@ -145,10 +147,9 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
     case 'no_server':
       return causeOf(problem, { effect: 'missed' }, '');
     case 'no_node':
-      return causeOfMissingNode(
-        job,
-        reason.code === 'node_cordoned' ? cordonEffect(reason.values[0] ?? '') : undefined,
-      );
+      return reason.code === 'node_cordoned'
+        ? causeOfHost(reason.values[0] ?? '', 'cordoned')
+        : causeOfMissingNode(job);
     case 'absent_node':
       return causeOf('node_down', { node: reason.values[1] });
     case 'quarantine':
