@@ -19,7 +19,6 @@ exec "$node" "$0" "$@"
 // Runs Carillon in this process, so that signals and the exit code don't have to be passed on. This file is not an ES
 // module, because Node.js reads modules with its thread pool, whose size can't be changed after its first use. A node
 // sets this size when it has read its settings (src/platform/thread-pool.ts).
-const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
@@ -41,6 +40,7 @@ const program = join(bundle, 'actors', 'main.js');
 async function prepare() {
   const ensure = join(__dirname, '..', 'src', 'packaging', 'build', 'ensure.mjs');
   if (!existsSync(ensure) || (existsSync(program) && !isAgent)) return;
+  const { spawn } = require('node:child_process');
   // The script is a module, so it runs in another process. That process ends when its channel to this one closes.
   const [exitCode] = await once(spawn(process.execPath, [ensure], { stdio: ['ignore', 2, 2, 'ipc'] }), 'exit');
   if (exitCode !== 0) process.exit(1);

@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import type { Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { setImmediate, setTimeout } from 'node:timers/promises';
+import { isatty } from 'node:tty';
 import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
@@ -27,9 +28,11 @@ import {
 
 /** The terminal of this process. */
 function systemTerminal(): Terminal {
-  const { stdin, stdout, stderr } = process;
-  const canAsk = stdin.isTTY === true && stderr.isTTY === true;
-  const hasScreen = stdin.isTTY === true && stdout.isTTY === true;
+  const { stdout, stderr } = process;
+  // Reading `process.stdin` creates its stream, which most commands don't need.
+  const isInputTty = isatty(0);
+  const canAsk = isInputTty && stderr.isTTY === true;
+  const hasScreen = isInputTty && stdout.isTTY === true;
   return {
     isOutputTty: stdout.isTTY === true,
     columns: stdout.columns || undefined,

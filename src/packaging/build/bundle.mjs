@@ -4,6 +4,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { cronFieldsOnly } from './cron-fields-only.mjs';
+import { lazyBuiltins } from './lazy-builtins.mjs';
 import { lazyYaml, writeLazyYaml } from './lazy-yaml.mjs';
 import { listLibraries } from './notices.mjs';
 import { plainExports } from './plain-exports.mjs';
@@ -28,6 +29,12 @@ const beginnings = [
 const codeCache = 'src/platform/code-cache';
 /** The commands that don't need a node. */
 const commandLine = 'src/cli/main';
+const forCommands = {
+  chunkFolder: 'commands',
+  plugins: [lazyBuiltins],
+  // Finding and reading a file takes longer than running its code, so what most commands need is in a single one.
+  codeSplitting: { groups: [{ name: 'client', minShareCount: 20 }] },
+};
 /** The process that loads users' code. It remains a module, and the bundle contains a script that imports it. */
 const moduleHost = { name: 'src/executors/plugins/module-host', process: 'runModuleHost' };
 /** The processes that contain the clients of brokers and services. */
@@ -73,8 +80,8 @@ export async function bundle(dist, target) {
     return false;
   }
   const output = [
-    ...(await writeScripts(rolldown, dist, target, entriesOf(dist), 'chunks')),
-    ...(await writeScripts(rolldown, dist, target, [commandLine], 'commands')),
+    ...(await writeScripts(rolldown, dist, target, entriesOf(dist), { chunkFolder: 'chunks' })),
+    ...(await writeScripts(rolldown, dist, target, [commandLine], forCommands)),
   ];
   await writeLazyYaml(rolldown, target, { reading, writing });
   checkAddresses(output, target);
@@ -93,7 +100,7 @@ export async function bundle(dist, target) {
  * Nodes and the command line get separate copies of the modules that they share. A copy has all that any of its entry points
  * uses, so each would otherwise load code that only the other runs.
  */
-async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
+async function writeScripts(rolldown, dist, target, entries, { chunkFolder, plugins = [], codeSplitting }) {
   const bundled = await rolldown({
     ...reading,
     external: (id, importer) => reading.external(id) || (importer !== undefined && id.endsWith(`/${commandLine}.js`)),
@@ -107,6 +114,7 @@ async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
       lazyYaml,
       plainExports,
       statementLines,
+      ...plugins,
       ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
     ],
     // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
@@ -116,6 +124,7 @@ async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
   const { output } = await bundled.write({
     ...writing,
     dir: target,
+    codeSplitting,
     entryFileNames: ({ name }) => (beginnings.includes(name) ? '[name].code.js' : '[name].js'),
     chunkFileNames: `${chunkFolder}/[name]-[hash].js`,
   });
