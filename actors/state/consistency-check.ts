@@ -16,6 +16,7 @@ import {
 } from '../../src/state/machine/state-hash.ts';
 import { STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import type { RecordWrite } from '../../src/state/machine/state-writes.ts';
+import { keyAfter } from '../../src/store/parts.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { StateCommand } from './protocol.ts';
@@ -51,29 +52,19 @@ class StateScan {
   /** Reads up to `records` records. Returns true after the last one. */
   readOn(store: Store, records: number): boolean {
     let left = records;
-    for (let range = hashedRanges[this.#at]; range !== undefined && left > 0; range = hashedRanges[this.#at]) {
-      let last: Uint8Array | null = null;
-      let count = 0;
-      store.range({ from: this.#position, to: range.to, limit: left }, (key, value) => {
+    for (let range = hashedRanges[this.#at]; range !== undefined; range = hashedRanges[this.#at]) {
+      store.range({ from: this.#position, to: range.to, limit: left, isBorrowed: true }, (key, value) => {
         if (isHashedKey(key)) this.sum.add(RecordSum.of(key, value));
-        last = key;
-        count += 1;
+        left -= 1;
+        if (left === 0) this.#position = keyAfter(key);
         return true;
       });
-      if (count < left) this.#at += 1;
-      const next = count < left ? (hashedRanges[this.#at]?.from ?? range.to) : successor(last ?? range.to);
-      this.#position = next;
-      left -= count;
+      if (left === 0) break;
+      this.#at += 1;
+      this.#position = hashedRanges[this.#at]?.from ?? range.to;
     }
     return this.#at === hashedRanges.length;
   }
-}
-
-/** The first key after `key`. */
-function successor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
 
 export type CheckState = Extract<Command, { type: 'checkState' }>;

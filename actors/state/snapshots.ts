@@ -332,7 +332,7 @@ export class SnapshotReceiver {
       const records = decodePart(outcome.reply.records);
       const last = records.at(-1);
       if (last === undefined) this.#completed();
-      else this.#write(records, () => this.#next(source, last.key));
+      else this.#write(records, () => this.#next(source, new Uint8Array(last.key)));
     } catch (error) {
       if (!(error instanceof SnapshotDamaged)) throw error;
       this.#context.log.warn('a part of a snapshot was damaged: requesting it again', { reason: error.message });

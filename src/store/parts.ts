@@ -1,4 +1,5 @@
 import { crc32c } from '../encoding/crc32c.ts';
+import { pooledBytes } from '../encoding/msgpack.ts';
 import type { StoreReads } from './port.ts';
 
 /*
@@ -23,7 +24,7 @@ export interface SnapshotRecord {
 }
 
 /** Returns the smallest key that is greater than `key`. */
-const keyAfter = (key: Uint8Array): Uint8Array => {
+export const keyAfter = (key: Uint8Array): Uint8Array => {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
@@ -31,15 +32,15 @@ const keyAfter = (key: Uint8Array): Uint8Array => {
 
 /**
  * Returns the next records after the key `after`, up to a total of `maxBytes`. A record that is larger than this is
- * returned alone.
+ * returned alone. Keys and values are slices of shared buffers.
  */
 export function recordsAfter(store: StoreReads, after: Uint8Array, maxBytes: number): readonly SnapshotRecord[] {
   const records: SnapshotRecord[] = [];
   let bytes = 0;
-  store.range({ from: keyAfter(after), to: null }, (key, value) => {
+  store.range({ from: keyAfter(after), to: null, isBorrowed: true }, (key, value) => {
     bytes += RECORD_HEAD_BYTES + key.length + value.length;
     if (records.length > 0 && bytes > maxBytes) return false;
-    records.push({ key: key.slice(), value: value.slice() });
+    records.push({ key: pooledBytes(key), value: pooledBytes(value) });
     return true;
   });
   return records;
@@ -53,12 +54,12 @@ export function measureAfter(
 ): { readonly bytes: number; readonly last: Uint8Array | null } {
   let bytes = 0;
   let last: Uint8Array | null = null;
-  store.range({ from: keyAfter(after), to: null }, (key, value) => {
+  store.range({ from: keyAfter(after), to: null, isBorrowed: true }, (key, value) => {
     bytes += RECORD_HEAD_BYTES + key.length + value.length;
-    last = key.slice();
+    last = pooledBytes(key);
     return bytes < maxBytes;
   });
-  return { bytes, last };
+  return { bytes, last: last && new Uint8Array(last) };
 }
 
 export const recordBytesOf = (records: readonly SnapshotRecord[]): number =>
@@ -79,7 +80,7 @@ export function encodePart(records: readonly SnapshotRecord[]): Uint8Array {
   return part;
 }
 
-/** Decodes a part of a snapshot. Throws `SnapshotDamaged`. */
+/** Decodes a part of a snapshot. Keys and values are views of `part`. Throws `SnapshotDamaged`. */
 export function decodePart(part: Uint8Array): readonly SnapshotRecord[] {
   const view = new DataView(part.buffer, part.byteOffset, part.byteLength);
   const isWhole = part.length >= HEAD_BYTES && view.getUint32(0) === crc32c(part.subarray(HEAD_BYTES));
@@ -90,7 +91,7 @@ export function decodePart(part: Uint8Array): readonly SnapshotRecord[] {
     const valueAt = at + RECORD_HEAD_BYTES + view.getUint16(at);
     const end = valueAt + view.getUint32(at + 2);
     if (valueAt === at + RECORD_HEAD_BYTES || end > part.length) throw new SnapshotDamaged('a record is cut off');
-    records.push({ key: part.slice(at + RECORD_HEAD_BYTES, valueAt), value: part.slice(valueAt, end) });
+    records.push({ key: part.subarray(at + RECORD_HEAD_BYTES, valueAt), value: part.subarray(valueAt, end) });
     at = end;
   }
   return records;

@@ -462,12 +462,14 @@ export class BackupRestore {
   }
 
   #count(items: readonly ImportItem[], refusals: readonly ImportRefusal[]): void {
+    const nowMs = this.#services.nowMs();
     for (const item of items) {
       const { type } = item;
       if (item.type === 'job') this.#counts.jobs += Number(!isInstanceName(item.job.name));
       else if (type === 'execution') this.#counts.executions += 1;
       else if (type === 'note' || (item.type === 'run' && item.run.absence !== undefined)) this.#counts.notes += 1;
-      else if (item.type === 'run' && isListedByRestore(this.#services.state, item.run)) this.#gaps.runs += 1;
+      else if (item.type === 'run' && hasPassedSinceBackup(item.run, nowMs))
+        this.#gaps.runs += Number(isListedByRestore(this.#services.state, item.run));
     }
     this.#counts.jobs -= refusals.filter(({ job }) => !isInstanceName(job)).length;
     this.#failed.push(...refusals);

@@ -101,7 +101,7 @@ export class SnapshotCopy {
           return;
         }
         this.#ends.push(endText(last));
-        this.#copyAfter(last);
+        this.#copyAfter(new Uint8Array(last));
       });
     });
   }

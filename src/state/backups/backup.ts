@@ -5,6 +5,7 @@ import {
   DecodeError,
   decodePlain,
   encodePlain,
+  encodeStored,
   FieldReader,
   type Plain,
   plainStringMap,
@@ -118,7 +119,7 @@ export class FrameWriter {
   }
 
   frame(kind: number, fields: readonly Plain[]): Uint8Array {
-    return this.copy({ kind, body: encodePlain(fields) });
+    return this.copy({ kind, body: encodeStored(fields) });
   }
 
   /** Copies a frame from another backup. */
@@ -138,8 +139,9 @@ export class FrameWriter {
 }
 
 function frameBytes(kind: number, body: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(HEAD_BYTES + body.length);
-  new DataView(bytes.buffer).setUint32(0, body.length + 1);
+  // A backup has millions of frames, so they share the buffers of Node.js.
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length);
+  bytes.writeUInt32BE(body.length + 1);
   bytes[4] = kind;
   bytes.set(body, HEAD_BYTES);
   return bytes;
@@ -681,7 +683,7 @@ function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments
 }
 
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
-  writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
+  writer.frame(frameKinds.run, [encodeRun(run.attempts.length === 0 ? run : { ...run, attempts: [] })]);
 
 /** Each execution has its own frame, because outputs can be long. */
 function* historyFrames(

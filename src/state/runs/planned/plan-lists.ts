@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StoredTables } from '../../machine/stored-tables.ts';
+import { scanInSlices } from '../../machine/table-slices.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, firstKeys, hasJob, readPlan } from './find-plan.ts';
@@ -234,12 +235,12 @@ export function* jobsWithPlans(state: Reads): Generator<JobName> {
     }
 }
 
+const PLANS_PER_READ = 200;
+
 /** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
 export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
-  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
-    const run = snapshot.get('runs', name);
-    if (isPlanned(run)) yield { ...run, job };
-  }
+  for (const runs of scanInSlices(snapshot, 'runs', plansOfJob(snapshot.get('jobIds', job) ?? ''), PLANS_PER_READ))
+    for (const run of runs) if (isPlanned(run)) yield run.job === job ? run : { ...run, job };
 }
 
 /** Yields how many runs of deleted jobs wait for an undo, by their IDs. An ID can occur many times, and other jobs have 0. */
