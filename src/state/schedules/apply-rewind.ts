@@ -13,10 +13,10 @@ import { noteOf, type Run } from '../runs/records.ts';
 import { visitExecutions } from '../runs/storage/attempt-reads.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { shortLists } from '../runs/unrepeated/unrepeated-reads.ts';
-import { isIntervalAhead, isMissedAhead, lacksNotes } from './clock-ahead.ts';
+import { isIntervalAhead, isLongRewind, isMissedAhead, lacksNotes } from './clock-ahead.ts';
 import type { RewindClock, RewindItem } from './command-fields.ts';
 import { restartInterval } from './interval-after-end.ts';
-import { isLongRewind, rememberRewind } from './long-rewinds.ts';
+import { rememberRewind } from './long-rewinds.ts';
 import type { RecordedRange, TimeRange } from './time-range.ts';
 
 /**

@@ -34,3 +34,9 @@ export const mayBeDueAgain = (job: JobRecord, notes: readonly RunNote[], nowMs: 
 export const lacksNotes = ({ notesKept }: JobRecord): boolean => notesKept >= runLimits.notesPerJob;
 
 export const isMissedAhead = ({ kind, toMs }: RunNote, nowMs: WallMs): boolean => kind === 'missed' && toMs > nowMs;
+
+/** See `long-rewinds.ts`. */
+export const LONG_REWIND_MS = 3_600_000;
+
+export const isLongRewind = ({ effectiveFromMs, highWaterMs }: JobRecord, nowMs: WallMs): boolean =>
+  Math.max(effectiveFromMs, highWaterMs) - nowMs > LONG_REWIND_MS;

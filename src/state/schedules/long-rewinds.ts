@@ -4,17 +4,13 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import type { MissedItem } from '../runs/command-fields.ts';
+import { LONG_REWIND_MS } from './clock-ahead.ts';
 
 /*
  * If a job's records are far in the future, the clock was ahead then, or it is behind now, as on a host that has booted
  * without a battery. The job must run in both cases, so it is rewound. But it remembers where it was, in case the clock
  * returns.
  */
-
-const LONG_REWIND_MS = 3_600_000;
-
-export const isLongRewind = ({ effectiveFromMs, highWaterMs }: JobRecord, nowMs: WallMs): boolean =>
-  Math.max(effectiveFromMs, highWaterMs) - nowMs > LONG_REWIND_MS;
 
 /** `hasDroppedMisses`: whether some due times no longer have a record, and must be recorded again. */
 export function rememberRewind(ledger: Ledger, job: JobRecord, hasDroppedMisses: boolean): void {
