@@ -2,7 +2,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /**
- * A proxy for a server. It forwards all requests, but only the first `maxResponses` responses to `POST` requests.
+ * A proxy for a server. It forwards all requests, but only the first `maxResponses` responses to saves of jobs.
  * Clients never receive the others.
  */
 export class AnswerGate {
@@ -44,7 +44,7 @@ export class AnswerGate {
       headers,
     });
     onward.on('response', (answer) => {
-      if (method === 'POST') {
+      if (method === 'POST' && url?.split('?')[0] === '/v1/jobs') {
         this.#forwarded += 1;
         if (this.#forwarded > this.#maxResponses) {
           answer.resume();
