@@ -28,6 +28,8 @@ const CLEANUP = 'all';
 
 const NOTHING: HistoryRecord = { ordinal: 0, ranges: [] };
 
+type RecordPeriod = Readonly<{ key: string; fromMs: number; toMs: number }>;
+
 const latestKey = (job: JobName): string => `${job}\0latest`;
 
 /** The earlier records of a job form a ring buffer: when there are too many, the oldest one is overwritten. */
@@ -44,6 +46,8 @@ export class HistoryLedger {
   readonly #days: DayLedger;
   /** The minute of the last step of the cleanup. Null until it is read. */
   #cleanedMinute: number | null = null;
+  /** The times that the earlier records of one job may contain, because a command can delete a thousand of its repetitions. */
+  #earlier: { readonly job: JobName; readonly periods: readonly RecordPeriod[] } | null = null;
 
   constructor(overlay: Overlay, days: DayLedger) {
     this.#days = days;
@@ -96,6 +100,7 @@ export class HistoryLedger {
    */
   forget(job: JobName): void {
     this.#days.forget(job);
+    this.#earlier = null;
     this.#history.visit(`${job}\0`, (key) => {
       this.#history.delete(key);
       return true;
@@ -103,14 +108,28 @@ export class HistoryLedger {
   }
 
   #removeEarlier({ job, scheduledAtMs }: Run, runStamp?: Stamp): boolean {
-    let isRemoved = false;
-    this.#history.visit(`${job}\0`, (key, record) => {
+    for (const { key, fromMs, toMs } of this.#earlierPeriodsOf(job)) {
+      const record = fromMs <= scheduledAtMs && scheduledAtMs <= toMs ? this.#history.get(key) : undefined;
+      if (record === undefined) continue;
       const ranges = [...record.ranges];
-      isRemoved = key !== latestKey(job) && removeResult(ranges, scheduledAtMs, runStamp);
-      if (isRemoved) this.#history.put(key, { ...record, ranges });
-      return !isRemoved;
+      if (!removeResult(ranges, scheduledAtMs, runStamp)) continue;
+      this.#history.put(key, { ...record, ranges });
+      return true;
+    }
+    return false;
+  }
+
+  #earlierPeriodsOf(job: JobName): readonly RecordPeriod[] {
+    if (this.#earlier?.job === job) return this.#earlier.periods;
+    const periods: RecordPeriod[] = [];
+    this.#history.visit(`${job}\0`, (key, { ranges }) => {
+      const fromMs = ranges.reduce((first, { firstMs }) => Math.min(first, firstMs), Number.POSITIVE_INFINITY);
+      const toMs = ranges.reduce((last, { lastMs }) => Math.max(last, lastMs), 0);
+      if (key !== latestKey(job)) periods.push({ key, fromMs, toMs });
+      return true;
     });
-    return isRemoved;
+    this.#earlier = { job, periods };
+    return periods;
   }
 
   /** Changes the latest ranges of a job. If there are too many, the oldest ones move to a separate record. */
@@ -122,6 +141,7 @@ export class HistoryLedger {
     if (ranges.length > limits.latestRanges) {
       const moved = ranges.sort((a, b) => a.lastMs - b.lastMs).splice(0, ranges.length - limits.latestRanges / 4);
       this.#history.put(earlierKey(job, ordinal), { ordinal, ranges: moved });
+      this.#earlier = null;
       ordinal += 1;
     }
     if (ranges.length > 0 || latest !== NOTHING) this.#history.put(latestKey(job), { ordinal, ranges });
