@@ -7,11 +7,13 @@ import { causeOfHost, causeOfMissingNode } from '../../../src/state/problems/cau
 import type { ProblemCause } from '../../../src/state/problems/records.ts';
 import { type ClusterMember, type ClusterView, isExpected } from '../nodes/cluster-view.ts';
 
-const indexOf = (members: () => readonly ClusterMember[]): TagIndex<StringMap> =>
-  new TagIndex(
-    () => members().map(({ name, tags }) => tagsWithName(name, tags)),
+function indexOf(members: readonly ClusterMember[]): TagIndex<StringMap> {
+  const all = members.map(({ name, tags }) => tagsWithName(name, tags));
+  return new TagIndex(
+    () => all,
     (own) => [own],
   );
+}
 
 /** Finds the host because of which a job has no node, so that all jobs of this host share its problem. */
 export class MissingNodes {
@@ -21,11 +23,14 @@ export class MissingNodes {
 
   constructor(cluster: ClusterView, live: LiveTags) {
     this.#live = live;
-    this.#away = indexOf(() => cluster.regionMembers().filter((one) => one.status !== 'alive' && isExpected(one)));
-    this.#inOtherRegions = indexOf(() => {
-      const own = new Set(cluster.regionMembers());
-      return cluster.members().filter((one) => one.status === 'alive' && !own.has(one));
-    });
+    const own = cluster.regionMembers();
+    // A node that has died already has a problem, which the state finds by its tags.
+    this.#away = indexOf(own.filter((one) => one.status === 'left' && isExpected(one)));
+    const all = cluster.members();
+    const names = new Set(all.length === own.length ? [] : own.map(({ name }) => name));
+    this.#inOtherRegions = indexOf(
+      names.size === 0 ? [] : all.filter((one) => one.status === 'alive' && !names.has(one.name)),
+    );
   }
 
   /** Null if a node can run the job. */

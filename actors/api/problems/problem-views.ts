@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../src/common/caches.ts';
 import { type JobName, nodeName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
@@ -202,9 +203,11 @@ function nextOf(state: StateReads, name: JobName): string | undefined {
 export const acknowledgementJson = (one: Acknowledgement | undefined) =>
   one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
 
-function lacksNode({ state, cluster }: Situation, name: JobName): boolean {
-  const job = state.job(name);
-  return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
+const liveTagsIn = oncePerObject(({ cluster }: Situation) => liveTagsOf(cluster.regionMembers()));
+
+function lacksNode(situation: Situation, name: JobName): boolean {
+  const job = situation.state.job(name);
+  return job !== undefined && noNodeReason(job, liveTagsIn(situation)) !== null;
 }
 
 /** To the servers, a node that somebody removes during a run looks like one that goes down. */

@@ -31,7 +31,7 @@ import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders
 import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
-import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
+import { findOutdatedReason, isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import { type PlanSample, unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { findManualSuccess } from '../../../src/state/runs/unrepeated/manual-success.ts';
 import type { UndoneTotals, UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
@@ -171,7 +171,8 @@ export class JobTally {
       this.#state.get('pings', name) !== undefined ||
       this.#state.listedJob(name)?.disabled === true;
     const job = mayBeRefused ? this.#state.job(name) : undefined;
-    const isAllowed = (run: UnrepeatedRun): boolean => job === undefined || isRepeatable(job, run);
+    const isAllowed = (run: UnrepeatedRun): boolean =>
+      job === undefined || (isRepeatable(job, null) && findOutdatedReason(job, run) === null);
     if (job?.latestOnly === true) {
       this.#needed = latestForEachNode([...this.#needed, ...own], ({ nodes }) => nodes);
       this.repeatable = this.#needed.filter(isAllowed).length;

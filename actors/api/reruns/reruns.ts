@@ -35,6 +35,7 @@ import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { findOwedParts } from '../../../src/state/runs/chains/partly-done-steps.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { findOutdatedReason } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -72,6 +73,9 @@ import {
   stepsOf,
   summaryJson,
 } from './rerun-json.ts';
+
+/** Reading the jobs of this many steps takes a few milliseconds. */
+const MAX_CHECKED_STEPS = 100;
 
 const defaultStates = ['failed', 'lost', 'missed'] as const;
 
@@ -165,6 +169,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       const notes = [
         ...shown.notes,
         ...withoutNodes,
+        ...notesOnOutdatedSteps(state, plan),
         ...fresh.flatMap((job) => notesOnNewRun(services, caller, job).map((message) => ({ job, message }))),
       ];
       return { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
@@ -498,4 +503,15 @@ function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs
     );
   if (causes.length === 0) reject('states', `states must contain at least one of ${defaultStates.join(', ')}`);
   return { fromMs, toMs, causes, selector, skipsRecovered };
+}
+
+/** Only single runs that a person has chosen can be outdated. Their values may be those of an older commit. */
+function notesOnOutdatedSteps(state: Planning['state'], { steps }: RerunPlan) {
+  const delivered = steps.slice(0, MAX_CHECKED_STEPS).filter(({ input }) => input?.delivery !== undefined);
+  const outdated = delivered.filter(({ job: name, purpose, input }) => {
+    const job = state.job(name);
+    return job !== undefined && purpose !== undefined && findOutdatedReason(job, { purpose, input }) !== null;
+  });
+  const message = 'a later delivery has succeeded, and this run may undo its work';
+  return [...new Set(outdated.map(({ job }) => job))].map((job) => ({ job, message }));
 }

@@ -98,6 +98,12 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
   return disabled ? { fromMs: nowMs, untilMs: wallMs(0) } : { fromMs: before?.fromMs ?? wallMs(0), untilMs: nowMs };
 }
 
+/** If the skipped time has passed while the job was disabled, nobody means to skip the next one too. */
+function keepsSkip(ledger: Ledger, { skipsNext, disabled, next }: JobRecord, nowMs: WallMs): boolean {
+  if (isUpgradingFrom013(ledger)) return skipsNext;
+  return skipsNext && !(disabled && wallMsOfInstant(next) <= nowMs);
+}
+
 /** Past work can't be judged by other parents or other nodes. */
 function excusedAfterEdit(stored: JobRecord | undefined, job: SubmittedJob, nowMs: WallMs): WallMs {
   if (stored === undefined) return wallMs(0);
@@ -146,7 +152,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored !== undefined && !keepsParents) keepRemainingResults(ledger, stored, submitted);
   // Failures from before the limit was set must not pause the job at once.
   const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
-  const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
+  const computed = Object.assign(countersOf(stored), merged, timingFields(ledger, command, index, stored), {
     executionsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
     failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
@@ -282,7 +288,7 @@ function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
  * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
+function timingFields(ledger: Ledger, command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
   const job = command.job;
   const textChanged = job.schedule !== (stored?.schedule ?? '');
   const timingChanged =
@@ -307,7 +313,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
     anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
-    skipsNext: stored?.skipsNext === true && job.parentJob === '',
+    skipsNext: stored !== undefined && keepsSkip(ledger, stored, command.nowMs) && job.parentJob === '',
     next: awaitsEnd
       ? ZERO_INSTANT
       : recompute
@@ -463,6 +469,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     lastDisabled: disabledPeriod(stored, command.disabled, command.nowMs),
     lastDecision: decisionAfterEdit(stored, command.nowMs),
     quarantine: enabled ? null : stored.quarantine,
+    skipsNext: keepsSkip(ledger, stored, command.nowMs),
     ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.
     scheduleRevision: enabled ? index : stored.scheduleRevision,

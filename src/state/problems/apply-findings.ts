@@ -61,6 +61,7 @@ export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding
   const findNode = (): Problem | undefined => {
     if (job === undefined || found === null) return undefined;
     if (found.cause.code === 'no_node') return findDownNode(problems, job);
+    if (found.cause.code === 'node_down') return problems.withCause(found.cause, nowMs);
     if (!waitsForNode(found.condition)) return undefined;
     return findDownNode(problems, job) ?? findReturnedNode(problems, name, found.condition.sinceMs);
   };

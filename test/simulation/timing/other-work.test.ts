@@ -176,3 +176,14 @@ it('runs that only seemed to be missed while the clock was ahead leave no outage
   await cluster.runFor(120_000);
   expect([(await cluster.cli('status')).text, alerts()]).toEqual([expect.not.stringContaining('Problems'), []]);
 });
+
+it('a skip whose time passes while the job is disabled leaves the next run alone', slow, async () => {
+  const { cluster, save, starts } = await scene();
+  await save({ schedule: '1,2 0 * * *' });
+  await cluster.must('jobs skip work');
+  await cluster.must('jobs disable work');
+  await cluster.runTo(at('00:01:30'));
+  await cluster.must('jobs enable work');
+  await cluster.runTo(at('00:03'));
+  expect(starts()).toEqual(['00:02 for 00:02']);
+});

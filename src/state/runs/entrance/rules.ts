@@ -336,7 +336,9 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   // The sender may have delivered it again since the rerun was planned.
   const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
   if (state === 'open' || state === 'held') return meanwhile;
-  if (origin.type === 'rerun' && run.turn !== undefined && mayBeChosen(job, run)) return null;
+  // Only whoever has known of the later success has chosen to repeat an earlier delivery.
+  const isChosen = origin.type === 'rerun' && (run.turn?.requestedMs ?? 0) > (job.lastDone?.atMs ?? 0);
+  if (isChosen && mayBeChosen(job, run)) return null;
   return isBelated(purpose) ? stoppedBy(findOutdatedReason(job, { purpose, input })) : null;
 }
 

@@ -649,3 +649,9 @@ it.each([
   run('a', 'failed', lines.join('\n'));
   expect(get(`/v1/problems/${onlyId()}`).log).toMatchObject({ node: 'n0', lines: ['exit status 1', ...lines] });
 });
+
+it('the problem of a job whose only node is in another region says so', () => {
+  api.members = [testMember, { ...gpuNode, tags: { ...gpuNode.tags, region: 'asia' } }];
+  api.state.setJob('train', { tags: { gpu: 'yes' } });
+  expect(get('/v1/problems').causes).toMatchObject([{ title: expect.stringContaining('gpu1 is in the region asia') }]);
+});

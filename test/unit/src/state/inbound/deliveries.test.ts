@@ -201,12 +201,15 @@ describe('if deployment 1 has failed and 2 has succeeded', () => {
 
   it('a rerun leaves it out without the setting, and says how to include it', () => {
     const world = deployed(undefined);
-    for (const plan of [world.planRerun(), chosen(world)])
-      expect(plan).toMatchObject({ steps: [], left_out: [{ reason: expect.stringContaining('latest_only: false') }] });
+    expect(world.planRerun()).toMatchObject({ steps: [], left_out: [{ reason: expect.stringContaining('--only') }] });
+    expect(chosen(world)).toMatchObject({
+      steps: [{}],
+      notes: [{ message: expect.stringContaining('later delivery') }],
+    });
     expect(world.ask('GET', '/v1/not-repeated-runs')).toMatchObject({
       earlier: 1,
       repeatable: 0,
-      runs: [{ is_earlier: true, actions: ['dismiss'] }],
+      runs: [{ is_earlier: true, actions: ['rerun', 'dismiss'] }],
     });
     world.save('a', { latest_only: true });
     expect(world.notDone()).toEqual([]);

@@ -73,7 +73,10 @@ describe('a later success', () => {
   it('settles the failures of a heartbeat', () => {
     const world = new InboundWorld({ schedule: '@every 1h', heartbeat: {} });
     world.post('/fail');
-    expect(world.read('?health=true')).toMatchObject({ not_repeated: 1, actions: [] });
+    expect(world.read('?health=true')).toMatchObject({
+      not_repeated: 1,
+      actions: expect.not.arrayContaining(['rerun']),
+    });
     world.pass(3_600_000);
     world.post('');
     expect(world.read('?health=true').not_repeated).toBeUndefined();
