@@ -35,11 +35,11 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { savedPlansOf } from '../runs/planned/plan-lists.ts';
+import { plansOfJob } from '../runs/planned/plan-keys.ts';
 import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
-import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
+import { decodeRun, encodeRun, executionCodec, isBareRunOf } from '../runs/storage/run-codec.ts';
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { ImportSource } from './command-fields.ts';
@@ -478,8 +478,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     );
     if (hasActivity(header)) yield* changeFrames(snapshot, writer, stored.name);
     yield* historyFrames(snapshot, writer, stored, isPrevious);
-    for (const run of savedPlansOf(snapshot, stored.name))
-      yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+    yield* planFrames(snapshot, writer, stored.name, isPrevious);
     for (const work of workOf(snapshot, stored, origin.createdAtMs))
       yield writer.frame(
         frameKinds.work,
@@ -683,7 +682,24 @@ function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments
 }
 
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
-  writer.frame(frameKinds.run, [encodeRun(run.attempts.length === 0 ? run : { ...run, attempts: [] })]);
+  writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
+
+/** The planned runs of a job that aren't among its other runs. There can be a million, so most are copied undecoded. */
+function* planFrames(
+  snapshot: StoredTables,
+  writer: FrameWriter,
+  job: JobName,
+  isPrevious: boolean,
+): Generator<Uint8Array> {
+  for (const bytes of snapshot.encoded('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+    if (!isPrevious && isBareRunOf(job, bytes)) {
+      yield writer.frame(frameKinds.run, [bytes]);
+      continue;
+    }
+    const run = { ...decodeRun(bytes), job };
+    yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+  }
+}
 
 /** Each execution has its own frame, because outputs can be long. */
 function* historyFrames(

@@ -1,6 +1,8 @@
 import { keepRecent } from '../../common/caches.ts';
 import { type LogIndex, logIndex } from '../../common/units.ts';
+import { pooledBytes } from '../../encoding/msgpack.ts';
 import { storeLimits } from '../../store/limits.ts';
+import { keyAfter } from '../../store/parts.ts';
 import type { RangeOptions, StoreReads } from '../../store/port.ts';
 import { withProgress } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -65,6 +67,21 @@ export class StoredTables implements TableReader {
       yield* names;
       if (names.length < NAMES_PER_READ) return;
       from = `${names.at(-1)}\0`;
+    }
+  }
+
+  /** Like `names`, for the bytes of the records. */
+  *encoded(table: Table, prefix: string): Generator<Uint8Array, undefined> {
+    const range = { ...prefixRange(table, prefix), limit: NAMES_PER_READ, isBorrowed: true };
+    for (;;) {
+      const records: Uint8Array[] = [];
+      this.store.range({ ...range }, (key, bytes) => {
+        records.push(pooledBytes(bytes));
+        if (records.length === NAMES_PER_READ) range.from = keyAfter(key);
+        return true;
+      });
+      yield* records;
+      if (records.length < NAMES_PER_READ) return;
     }
   }
 

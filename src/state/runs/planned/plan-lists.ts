@@ -1,14 +1,12 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import type { StoredTables } from '../../machine/stored-tables.ts';
-import { scanInSlices } from '../../machine/table-slices.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, firstKeys, hasJob, readPlan } from './find-plan.ts';
 import { countSleepers, firstPlanDueMs } from './plan-counts.ts';
 import { begunOfJob, countKey, parseListKey, planLists, plansOfJob, repeatedOfJob, sleepersKey } from './plan-keys.ts';
-import { isPlanned, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
+import { type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 import type { PlanSweep } from './records.ts';
 
 const limits = {
@@ -233,14 +231,6 @@ export function* jobsWithPlans(state: Reads): Generator<JobName> {
       const run = readPlan(state, ref);
       if (run !== undefined) yield run.job;
     }
-}
-
-const PLANS_PER_READ = 200;
-
-/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
-export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
-  for (const runs of scanInSlices(snapshot, 'runs', plansOfJob(snapshot.get('jobIds', job) ?? ''), PLANS_PER_READ))
-    for (const run of runs) if (isPlanned(run)) yield run.job === job ? run : { ...run, job };
 }
 
 /** Yields how many runs of deleted jobs wait for an undo, by their IDs. An ID can occur many times, and other jobs have 0. */

@@ -183,6 +183,17 @@ export function decodeRun(bytes: Uint8Array): Run {
   return run;
 }
 
+/** Whether an encoded run belongs to this job, and has no attempts in its record. */
+export function isBareRunOf(job: JobName, bytes: Uint8Array): boolean {
+  const cursor = new PlainCursor(bytes);
+  const fieldCount = cursor.tuple();
+  // The job follows the version, and the attempts come last.
+  cursor.skip(1);
+  if (cursor.string() !== job) return false;
+  cursor.skip(fieldCount - 3);
+  return cursor.isAtEmptyTuple;
+}
+
 /** The result of a scheduled run that has started and ended, and what it had to wait for. */
 export type ScheduledResult = Pick<Run, 'scheduledAtMs' | 'waitedFor'> & { readonly result: DueOutcome };
 
