@@ -86,7 +86,7 @@ it('a backlog behind a pool is told after ten minutes, with its size', { ...slow
   await cluster.runFor(9 * MINUTE_MS);
   expect(alerts()).toEqual([]);
   await cluster.runFor(3 * MINUTE_MS);
-  expect([alerts(), events()]).toEqual([[expect.stringContaining('overdue: 1,499 are waiting')], []]);
+  expect([alerts(), events()]).toEqual([[expect.stringContaining('overdue: 1,499 are waiting')], ['not_run']]);
   expect([await titles(), await metric('waiting')]).toEqual([['remind has planned runs that are overdue'], 1_499]);
   expect(await metric('delay_seconds')).toBeGreaterThan(600);
 });

@@ -2,7 +2,7 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import type { AgentSession, OutboundAgent } from './records.ts';
+import type { AgentSession, NodeAbsence, OutboundAgent } from './records.ts';
 import { isShortLivedNode } from './targets.ts';
 
 /* What the state knows about nodes that are away, however they connect. */
@@ -31,9 +31,6 @@ export function isAwayAsPlanned(reads: Reads, node: NodeName, nowMs: WallMs): bo
   const { tags = null } = session?.report ?? reads.get('expectedNodes', node) ?? {};
   return isShortLivedNode(tags) || reads.get('outboundAgents', node)?.isShortLived === true;
 }
-
-/** Why a node has left out its part of a run. `unknown`: a job names it, but the cluster has no such node. */
-export type NodeAbsence = 'away' | 'cordoned' | 'unknown';
 
 export function absenceOf(ledger: Ledger, node: NodeName | undefined): NodeAbsence {
   const { reads, overlay } = ledger;

@@ -156,3 +156,6 @@ export type Handover = Static<typeof handover>;
 
 /** A node that is or was the only server. Its keeper may let attempts run however long the node is silent. */
 export const endlessLease = record({ node: text<NodeName>() });
+
+/** Why a node has left out its part of a run. `unknown`: a job names it, but the cluster has no such node. */
+export type NodeAbsence = 'away' | 'cordoned' | 'unknown';

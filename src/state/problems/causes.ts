@@ -1,8 +1,8 @@
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
-import type { NodeAbsence } from '../nodes/absence.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
 import { selectorOf } from '../nodes/node-selector.ts';
+import type { NodeAbsence } from '../nodes/records.ts';
 import type { PlacedJob } from '../nodes/targets.ts';
 import { bindingTag, neededTags, nodeTag } from '../nodes/targets.ts';
 import { endingRows } from '../runs/attempts/ending-rows.ts';

@@ -70,6 +70,7 @@ describe.each([
     expect(await nights.nodes('dump')).toEqual({ o1: 'fine' });
     await nights.do('nodes tag o2 kind=agent');
     await expectFailingOnO2(nights);
+    expect(await nights.listed()).toEqual([expect.stringContaining('o2')]);
   });
 
   it('still fails after a restore', async () => {

@@ -89,6 +89,16 @@ export class RowLedger {
     this.#overlay.table('idleRows').put(rowKey(job, row.node), { ...row, alarms: [] });
   }
 
+  idleRow(job: JobName, node: NodeName): NodeRow | undefined {
+    return this.#overlay.table('idleRows').get(rowKey(job, node));
+  }
+
+  idleRows(job: JobName): readonly NodeRow[] {
+    const rows: NodeRow[] = [];
+    this.#overlay.table('idleRows').visit(rowKey(job), (_, row) => rows.push(row) > 0);
+    return rows;
+  }
+
   /** Returns the row with which a node begins when it matches, which may be for the second time. */
   takeIdle(job: JobName, node: NodeName): NodeRow {
     const idle = this.#overlay.table('idleRows');

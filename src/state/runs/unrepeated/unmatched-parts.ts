@@ -8,44 +8,98 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { outboundTag, tagsWithName } from '../../nodes/targets.ts';
 import { endMissesOf } from '../../problems/apply-findings.ts';
-import { dropRows } from '../../problems/spreading-failures.ts';
+import { recordPastTrouble } from '../../problems/record-trouble.ts';
+import { dropRows, reviewRows, troubleOnNodes } from '../../problems/spreading-failures.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
+import { purposeOf, wholeOf } from '../launch/purposes.ts';
+import { isFailing } from '../node-rows/spread.ts';
+import { afterFailure } from '../results/job-health.ts';
 import { placingJobOf } from './each-node.ts';
+import { unrepeatedOf } from './record-of-run.ts';
 import { forgetNodes } from './settle-work.ts';
-import { unrepeatedRuns } from './unrepeated-reads.ts';
+import { addUnrepeated } from './unrepeated-ledger.ts';
+import { findUnrepeated, unrepeatedRuns } from './unrepeated-reads.ts';
 
-/** Called after each command. A node that a job no longer selects can't do what it owes, so it counts for nothing. */
+/**
+ * Called after each command. A node that a job no longer selects can't do what it owes, so it counts for nothing
+ * until it matches again.
+ */
 export function forgetUnmatchedNodes(ledger: Ledger, out: readonly Change[], first: number): void {
   const names = new Set<JobName>();
   for (let at = first; at < out.length; at += 1) {
     const change = out[at];
     if (change?.type === 'jobSet' && change.how !== 'created') names.add(change.schedule.name);
   }
-  for (const node of ledger.retaggedNodes.splice(0)) for (const name of ledger.nodeRows.jobsOn(node)) names.add(name);
+  const { nodeRows } = ledger;
+  for (const node of ledger.retaggedNodes.splice(0))
+    for (const name of nodeRows.jobs())
+      if ((nodeRows.row(name, node) ?? nodeRows.idleRow(name, node)) !== undefined) names.add(name);
   // The set grows while it is iterated.
   for (const name of names) {
     const job = isInstanceName(name) ? undefined : ledger.job(name);
     if (job === undefined || job.perNode === true || ledger.nodeRows.totals(name) === undefined) continue;
     for (const child of childrenOf(ledger, job).filter(followsParentNodes)) names.add(child.name);
-    if (job.unrepeated !== null && !isUpgradingFrom013(ledger)) forgetUnmatched(ledger, job);
+    reviewNodes(ledger, job);
   }
 }
 
-function forgetUnmatched(ledger: Ledger, job: JobRecord): void {
+function reviewNodes(ledger: Ledger, job: JobRecord): void {
+  const { name } = job;
+  const idle = ledger.nodeRows.idleRows(name);
+  if ((job.unrepeated === null && idle.length === 0) || isUpgradingFrom013(ledger)) return;
+  const isUnmatched = unmatchedTestOf(ledger, job);
+  if (job.unrepeated !== null) forgetUnmatched(ledger, job, isUnmatched);
+  for (const { node } of idle)
+    if (knownTagsOf(ledger, node) !== undefined && !isUnmatched(node)) countAgain(ledger, name, node);
+}
+
+function unmatchedTestOf(ledger: Ledger, job: JobRecord): (node: NodeName) => boolean {
   const selector = selectorOf(placingJobOf(ledger, job)?.tags ?? null);
-  const isUnmatched = (node: NodeName): boolean => {
+  return (node) => {
     const tags = knownTagsOf(ledger, node);
     return tags !== undefined && !selector.matches(tagsWithName(node, tags));
   };
+}
+
+function forgetUnmatched(ledger: Ledger, job: JobRecord, isUnmatched: (node: NodeName) => boolean): void {
   // A person may choose any node for a run.
   const listed = unrepeatedRuns(ledger.runs.reads, job.name, 'limited').filter(
     ({ input }) => input?.node === undefined,
   );
   const nodes = [...new Set(listed.flatMap((one) => one.nodes ?? []))].filter(isUnmatched);
   if (nodes.length === 0 || !forgetNodes(ledger, job.name, listed, nodes, 'node_unmatched')) return;
+  for (const row of nodes.flatMap((node) => ledger.nodeRows.row(job.name, node) ?? []))
+    ledger.nodeRows.keepIdle(job.name, row);
   dropRows(ledger, job.name, nodes, ledger.nowMs);
   if (ledger.job(job.name)?.unrepeated === null) endMissesOf(ledger, job.name, ledger.nowMs);
+}
+
+/** Correcting a wrong tag must not repair a host. So its latest failure is listed again, and is a problem. */
+function countAgain(ledger: Ledger, name: JobName, node: NodeName): void {
+  const { nodeRows, runs, nowMs } = ledger;
+  const row = nodeRows.takeIdle(name, node);
+  nodeRows.put(name, row);
+  reviewRows(ledger, name, nowMs);
+  const attempt =
+    isFailing(row) && row.lastFailure !== null ? runs.execution(name, row.lastFailure.stamp, node) : undefined;
+  const run = attempt && runs.get(attempt);
+  const work = run && purposeOf(run);
+  const job = ledger.job(name);
+  if (run?.result == null || work == null || job === undefined) return;
+  const purpose = wholeOf(work);
+  const listed = findUnrepeated(runs.reads, job, purpose);
+  const nodes = [...new Set([...(listed?.nodes ?? []), node])].sort();
+  if (listed?.nodes !== undefined) addUnrepeated(ledger, { ...listed, nodes });
+  else if (listed === undefined)
+    addUnrepeated(ledger, { ...unrepeatedOf({ ...run, result: run.result }, purpose, nowMs), nodes });
+  const current = ledger.job(name);
+  if (current?.failure === null && purpose.forMs >= (current.lastDone?.forMs ?? 0))
+    ledger.changeProgress(
+      current,
+      afterFailure(current, purpose, { result: 'partially_failed', runStamp: run.runStamp }, nowMs),
+    );
+  if (!job.disabled) recordPastTrouble(ledger.problems, job, troubleOnNodes(ledger, name, run));
 }
 
 /** Undefined if the node has never reported its tags. */
