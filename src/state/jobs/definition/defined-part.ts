@@ -21,6 +21,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'held_until',
   'paused_steps',
   'runs_after_pause',
+  'pause',
   'keeps_offsets',
   'verdict',
   'earlier_verdict',

@@ -309,7 +309,10 @@ describe('a chain whose second job has failed for two payments', () => {
         error: expect.stringContaining(warning),
       });
     const { notes } = world.ask('POST', '/v1/reruns/plan', { runs: [], new_runs: ['a', 'mail'] });
-    expect(notes).toEqual([{ job: 'mail', message: warning }]);
+    expect(notes).toEqual([
+      { job: 'mail', message: 'a run is still active, and both will run at the same time' },
+      { job: 'mail', message: warning },
+    ]);
     world.end('failed', 'mail');
     expect((await cli('rerun', '--not-done')).error).toContain('mail: the job runs without the results of book');
   });
