@@ -35,7 +35,7 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { plansOfJob } from '../runs/planned/plan-keys.ts';
+import { savedPlansOf } from '../runs/planned/plan-lists.ts';
 import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
@@ -684,14 +684,14 @@ function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
   writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
 
-/** The planned runs of a job that aren't among its other runs. There can be a million, so most are copied undecoded. */
+/** A job can have a million planned runs, so most of them are copied without being decoded. */
 function* planFrames(
   snapshot: StoredTables,
   writer: FrameWriter,
   job: JobName,
   isPrevious: boolean,
 ): Generator<Uint8Array> {
-  for (const bytes of snapshot.encoded('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+  for (const bytes of savedPlansOf(snapshot, job)) {
     if (!isPrevious && isBareRunOf(job, bytes)) {
       yield writer.frame(frameKinds.run, [bytes]);
       continue;
