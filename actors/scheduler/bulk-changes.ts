@@ -1,3 +1,4 @@
+import { anchorAfterEdit } from '../../src/state/schedules/anchors.ts';
 import { type Instant, type JobName, jobName, type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import type { ScheduleSpec } from '../../src/schedule/schedule.ts';
 import { type BulkChange, needsBulkChange } from '../../src/state/jobs/bulk-changes.ts';
@@ -113,7 +114,7 @@ export class BulkChanges {
         continue;
       }
       const { job: definition } = result;
-      const anchorMs = definition.schedule === job.schedule ? job.anchorMs : nowMs;
+      const anchorMs = anchorAfterEdit(this.#reader, job, definition, nowMs);
       const minutes = change.edit?.moves?.find((move) => move.job === job.name)?.minutes;
       const move =
         minutes === undefined || definition.schedule === job.schedule

@@ -1,12 +1,11 @@
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import { countsWorkingDays } from '../../../src/schedule/working-days.ts';
 import { describeMovedWorkingDays } from '../../../src/state/calendars/moved-working-days.ts';
 import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
-import { intervalMsOf } from '../../../src/state/jobs/definition/time-notes.ts';
 import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import {
@@ -16,7 +15,7 @@ import {
   rehearse,
   rehearsedDays,
 } from '../../../src/state/jobs/rehearsal.ts';
-import { describeRestart, describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
+import { describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
 import { totalMsOf } from '../../../src/state/runs/days/day-lines.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
@@ -116,7 +115,7 @@ export function* rehearseBoth(
   const { state, nowMs } = services;
   const stored = job.name === '' ? undefined : state.job(job.name);
   const durationsMs = stored === undefined ? [] : recentDurations(services, stored);
-  const anchorMs = stored?.schedule === job.schedule ? stored.anchorMs : nowMs();
+  const anchorMs = anchorAfterEdit(state, stored, job, nowMs());
   const before = stored === undefined ? null : yield* rehearseOne(services, stored, stored.anchorMs, durationsMs);
   const after = yield* rehearseOne(services, job, anchorMs, durationsMs);
   const held = stored && describeHeldWork(services, stored, job);
@@ -157,14 +156,11 @@ function transitionOf(
     return countsWorkingDays(job.schedule) ? describeMovedWorkingDays(change) : null;
   }
   const [nextMs] = before(wallMs(Math.max(nowMs(), stored.movedUntilMs)));
-  if (nextMs === undefined) return null;
+  // An interval has no time of day that could move.
+  if (nextMs === undefined || job.schedule.includes('@every') || timed.highWaterMs === 0) return null;
   const times = new LocalTimes(zone, nowMs(), 'minute');
-  const transition = { nowMs: nowMs(), nextMs, dueAfter: after, describe: (atMs: WallMs) => times.at(atMs) };
-  if (intervalMsOf(job.schedule) !== null || isDueAfterEnd(job.schedule))
-    return describeRestart({ ...transition, lastMs: timed.highWaterMs || timed.effectiveFromMs });
-  // An interval among other schedules begins with the change too, so it has no time of day that could move.
-  if (job.schedule.includes('@every') || timed.highWaterMs === 0) return null;
-  return describeTransition({ ...transition, lastMs: timed.highWaterMs });
+  const describe = (atMs: WallMs): string => times.at(atMs);
+  return describeTransition({ nowMs: nowMs(), lastMs: timed.highWaterMs, nextMs, dueAfter: after, describe });
 }
 
 function* rehearseOne(

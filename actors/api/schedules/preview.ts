@@ -1,3 +1,4 @@
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { compareInstants, instantOfMs, jobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import {
   flag,
@@ -125,8 +126,7 @@ const previewSchedule = route('GET /v1/schedule/preview', {
       latestOnly: query.latest_only ?? null,
     };
     const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
-    // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
-    const anchorMs = stored?.schedule === timing.schedule ? stored.anchorMs : wallMs(after[0] * 1_000);
+    const anchorMs = anchorAfterEdit(state, stored, timing, wallMs(after[0] * 1_000));
     const skippedMs = timing === stored ? skippedDueMs(rules, stored, nowMs()) : null;
     const preview = rules.preview(timing, anchorMs, { after, count: count + Number(skippedMs !== null), expiresAt });
     if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });

@@ -1,3 +1,4 @@
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
@@ -219,7 +220,7 @@ export function computeNextRun(
 ): Instant | null {
   const now = nowMs();
   const stored = /@every|@after/.test(job.schedule) ? state.job(job.name) : undefined;
-  return rules.next(job, stored?.schedule === job.schedule ? stored.anchorMs : now, now);
+  return rules.next(job, anchorAfterEdit(state, stored, job, now), now);
 }
 
 /** Like `findJobOrInstance`. Whoever starts an instance chooses a node, which a runner must not do. */
@@ -237,7 +238,7 @@ export function timesOfSave(services: Pick<Services, 'state' | 'rules' | 'nowMs'
   const stored = job.latestOnly === false ? state.job(job.name) : undefined;
   if (stored === undefined) return { next };
   const nowMs = services.nowMs();
-  const anchorMs = stored.schedule === job.schedule ? stored.anchorMs : nowMs;
+  const anchorMs = anchorAfterEdit(state, stored, job, nowMs);
   const effects = effectsOfEdit(state, rules, stored, { job, anchorMs, rules }, nowMs);
   return effects === null
     ? { next }

@@ -32,7 +32,7 @@ export function changePings(ledger: Ledger, job: JobName, changes: Partial<Pings
 }
 
 /** Returns the interval of `@every`. The other side's phase is unknown, so it is counted from the last ping. */
-export function intervalMsOf({ schedule }: JobRecord): number | null {
+export function intervalMsOf({ schedule }: Pick<JobRecord, 'schedule'>): number | null {
   const [, interval] = /^@every\s+([^\s;]+)(?: after the last run)?$/i.exec(schedule) ?? [];
   const intervalMs = interval === undefined ? null : goDurationMs(interval);
   return intervalMs === null ? null : Math.max(1, Math.floor(intervalMs / 1_000)) * 1_000;

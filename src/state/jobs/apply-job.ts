@@ -1,3 +1,4 @@
+import { anchorAfterEdit } from '../schedules/anchors.ts';
 import {
   compareInstants,
   EPOCH_INSTANT,
@@ -146,7 +147,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored !== undefined && !keepsParents) keepRemainingResults(ledger, stored, submitted);
   // Failures from before the limit was set must not pause the job at once.
   const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
-  const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
+  const computed = Object.assign(countersOf(stored), merged, timingFields(ledger, command, index, stored), {
     executionsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
     failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
@@ -282,7 +283,7 @@ function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
  * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
+function timingFields(ledger: Ledger, command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
   const job = command.job;
   const textChanged = job.schedule !== (stored?.schedule ?? '');
   const timingChanged =
@@ -305,7 +306,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
-    anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    anchorMs: awaitsEnd ? openAnchorMs : anchorAfterEdit(ledger, stored, job, command.nowMs),
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     skipsNext: stored?.skipsNext === true && job.parentJob === '',
     next: awaitsEnd

@@ -1,5 +1,4 @@
 import { type WallMs, wallMs } from '../../common/units.ts';
-import { formatDuration } from '../schedules/local-time.ts';
 
 /** More frequent jobs run again so soon that one run more or less needs no warning. */
 const MIN_CYCLE_MS = 3_600_000;
@@ -32,16 +31,4 @@ export function describeTransition({ nowMs, lastMs, nextMs, dueAfter, describe }
   const [followingMs] = dueAfter(nowMs);
   const following = followingMs === undefined ? '' : `; the next run is at ${describe(followingMs)}`;
   return `doesn't run in this cycle: the run at ${describe(nextMs)} is dropped, and its new time has passed${following}`;
-}
-
-/**
- * Like `describeTransition`, for a new interval. It is counted from the change, so the wait for its first run can be longer
- * than both the old and the new schedule suggest.
- */
-export function describeRestart({ nowMs, lastMs, nextMs, dueAfter, describe }: Transition): string | null {
-  const [firstMs, secondMs] = dueAfter(nowMs);
-  if (firstMs === undefined || secondMs === undefined) return null;
-  const usualMs = Math.max(nextMs - lastMs, secondMs - firstMs);
-  if (firstMs - lastMs < usualMs + MIN_CYCLE_MS) return null;
-  return `has no run for ${formatDuration(firstMs - lastMs)}, because the new interval is counted from now: the run at ${describe(nextMs)} is dropped, and the next run is at ${describe(firstMs)}`;
 }

@@ -88,6 +88,13 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     script.launch(a, 1_000);
     script.end(a, 'success');
   },
+  'an interval is shortened just before its run'(script) {
+    script.setJob(a, { schedule: '@every 24h' });
+    script.due(a);
+    script.end(a, 'success');
+    script.pass(22 * 3_600_000);
+    script.setJob(a, { schedule: '@every 12h' });
+  },
   'a disabled job is run anyway'(script) {
     script.setJob(a, { disabled: true });
     script.apply({ type: 'run', name: a, nowNs: script.nowNs, targets: [], permission: 'anyway' });

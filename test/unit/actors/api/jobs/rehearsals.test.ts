@@ -23,25 +23,3 @@ it('POST /v1/rehearsals checks deadlines in the time zone that is set in the sch
   // Each run takes a minute and a half.
   expect([missedDeadlines('06:01'), missedDeadlines('06:02')]).toEqual([7, 0]);
 });
-
-it.each([
-  [
-    46,
-    '@every 12h',
-    [
-      /^has no run for 1 d 10 h, because .*: the run at 00:00 on Wed 3 March is dropped, and the next run is at 10:00 on Wed 3 March$/,
-    ],
-  ],
-  [22, '@every 12h', [/^has no run for 1 d 10 h/]],
-  [46, '@every 48h', [/^has no run for 2 d 22 h/]],
-  [26, '@every 12h', []],
-  [24.5, '@every 48h', []],
-])('POST /v1/rehearsals names a long gap if, after %d hours, @every 24h becomes %s', (hours, schedule, gaps) => {
-  const world = new NightWorld('2027-03-01T00:00:00Z').save('a', { schedule: '@every 24h', timezone: 'UTC' });
-  world.pass(hours * 60);
-  const effects: readonly string[] = world.ask('POST', '/v1/rehearsals', { name: 'a', schedule, timezone: 'UTC' })[1]
-    .effects;
-  expect(effects.filter((effect) => effect.includes('no run for'))).toEqual(
-    gaps.map((gap) => expect.stringMatching(gap)),
-  );
-});

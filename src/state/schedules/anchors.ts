@@ -1,0 +1,29 @@
+import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { intervalMsOf } from '../inbound/due-pings.ts';
+import { isActive } from '../jobs/job-schedule.ts';
+import type { JobDefinition, JobRecord } from '../jobs/records.ts';
+import { isUpgradingFrom013, type RuleSource } from '../machine/command-levels.ts';
+
+/** A shorter delay doesn't justify an interval that begins at another time than people expect. */
+const NOTICEABLE_DELAY_MS = 3_600_000;
+
+/**
+ * Returns the time from which a job that is saved counts its intervals. A new interval begins with the edit, unless the job
+ * would then pause for longer than both the old and the new schedule allow.
+ */
+export function anchorAfterEdit(
+  state: RuleSource,
+  stored: JobRecord | undefined,
+  job: Pick<JobDefinition, 'schedule'>,
+  nowMs: WallMs,
+): WallMs {
+  if (stored?.schedule === job.schedule) return stored.anchorMs;
+  if (stored === undefined || isUpgradingFrom013(state)) return nowMs;
+  const intervalMs = intervalMsOf(job);
+  if (intervalMs === null || !isActive(stored)) return nowMs;
+  const oldNextMs = wallMsOfInstant(stored.next);
+  if (oldNextMs <= nowMs) return nowMs;
+  const lastDueMs = stored.highWaterMs || stored.effectiveFromMs;
+  const anchorMs = wallMs(Math.max(lastDueMs, oldNextMs - intervalMs));
+  return nowMs - anchorMs >= NOTICEABLE_DELAY_MS ? anchorMs : nowMs;
+}
