@@ -102,10 +102,16 @@ function* timeRefusals(job: JobDefinition, { rules, nowMs }: RefusalContext): Ge
   const dueTimesOf = (text: string, afterMs: WallMs): Iterable<WallMs> =>
     rules.dueTimes({ name: job.name, schedule: text, timezone: job.timezone }, nowMs, afterMs);
   for (const text of findUselessDays(schedule, (probe) => dueTimesOf(probe, nowMs))) yield { field: 'schedule', text };
+  const [, weekday] = /\s(LW|1W)\s/i.exec(schedule) ?? [];
+  if (weekday !== undefined && (job.calendars?.except.length ?? 0) > 0)
+    yield { field: 'schedule', text: skipsMonths(weekday.toUpperCase()) };
   const [firstDueMs] = dueTimesOf(schedule, wallMs(Math.max(nowMs, periodOf(job).firstMs - 1)));
   if (firstDueMs === undefined && rules.scheduleError(job) === null)
     yield { field: 'schedule', text: hasNoDueTime(schedule), isAcceptedByDkron: true };
 }
+
+const skipsMonths = (weekday: string): string =>
+  `if calendars.except contains the day that ${weekday} selects, that month has no run. To move the run to a working day, write ${weekday.replace('W', 'B')}`;
 
 export const hasNoDueTime = (schedule: string): string =>
   `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;

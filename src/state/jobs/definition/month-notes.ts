@@ -7,8 +7,8 @@ import type { JobRules, Timing } from './job-rules.ts';
 
 const DAY_MS = SECONDS_PER_DAY * 1_000;
 
-/** The day and the month of a cron expression that is due on a single day, which not every month has or allows. */
-const uncertainDay = /\s(LW|1W|29|3[01]|(?:1[5-9]|2[0-3])B)\s+(\S+)\s+[*?]\s*(?:;|$)/;
+/** The day and the month of a cron expression that is due on a single day, which not every month has. */
+const uncertainDay = /\s(29|3[01]|(?:1[5-9]|2[0-3])B)\s+(\S+)\s+[*?]\s*(?:;|$)/;
 
 /** Returns a note if a monthly job has no run in some of the next twelve months. */
 export function monthNote(job: Timing, rules: JobRules, nowMs: WallMs): string | null {
@@ -17,9 +17,8 @@ export function monthNote(job: Timing, rules: JobRules, nowMs: WallMs): string |
   const parsed = parseField(monthField, fieldKinds.month);
   // Whoever writes a date such as 29 February knows how often it occurs.
   if (!parsed.ok || (parsed.field.values.length === 1 && /^\d+$/.test(day))) return null;
-  // People expect that a calendar skips a fixed date, but not a whole month of a schedule that looks for a weekday.
-  const except = /[WB]$/.test(day) ? (job.calendars?.except ?? []) : [];
-  if (day.endsWith('W') && except.length === 0) return null;
+  // A calendar is meant to skip a fixed date, but it also reduces the number of working days.
+  const except = day.endsWith('B') ? (job.calendars?.except ?? []) : [];
   const zone = zoneOfJob(rules, job);
   const today = civilDay(localDay(zone, nowMs), { year: 0, month: 0, day: 0 });
   const startOf = (index: number): number =>
@@ -44,7 +43,5 @@ export function monthNote(job: Timing, rules: JobRules, nowMs: WallMs): string |
 function adviceOn(day: string, monthsHave: string): string {
   if (day.endsWith('B'))
     return `${monthsHave} no ${ordinalOf(Number.parseInt(day, 10))} working day. For the last working day of each month, write LB`;
-  if (!day.endsWith('W')) return `${monthsHave} no day ${day}. For the last day of each month, write L`;
-  const [which, spelling] = day === 'LW' ? ['last', 'LB'] : ['first', '1B'];
-  return `its calendars exclude the day that ${day} selects. For the ${which} working day of each month, write ${spelling}`;
+  return `${monthsHave} no day ${day}. For the last day of each month, write L`;
 }

@@ -141,8 +141,6 @@ describe('a monthly job without a run in some months', () => {
   }
 
   it.each([
-    ['LW * *', ['05-31'], /in May 2027, because its calendars exclude the day that LW selects.* write LB$/],
-    ['1W * *', ['02-01', '11-01'], /in February 2027 and November 2027, because .* write 1B$/],
     ['30 * *', [], /in February 2027, because that month has no day 30.* write L$/],
     ['31 3,6,9,12 *', [], /in June 2027 and September 2027, because these months have no day 31/],
     ['21B 2,3 *', [], /in February 2027, because that month has no 21st working day.* write LB$/],
@@ -150,7 +148,7 @@ describe('a monthly job without a run in some months', () => {
     expect(notesOf(days, '01-10', holidays)).toEqual([expect.stringMatching(note)]);
   });
 
-  it.each(['LB * *', 'LW * *', '1W * *', '15,31 * *', '31 1,3 *', '29 2 *', '31 * MON', '31 * *; 0 0 9 1 * *'])(
+  it.each(['LB * *', '15,31 * *', '31 1,3 *', '29 2 *', '31 * MON', '31 * *; 0 0 9 1 * *'])(
     'gets none for %s',
     (days) => expect(notesOf(days, '01-10', ['01-01'])).toEqual([]),
   );

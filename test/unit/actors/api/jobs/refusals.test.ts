@@ -104,6 +104,21 @@ describe.each(mistakes)('a job with %j', (keys, advice, corrected) => {
   });
 });
 
+it.each([
+  ['LW', 'LB'],
+  ['1W', '1B'],
+])('%s is refused beside holidays, which would leave a month without a run', (day, meant) => {
+  const api = new ApiHarness();
+  api.send('PUT', '/v1/calendars/off', { body: JSON.stringify({ days: { '2027-05-31': '' } }) });
+  const monthly = (written: string, calendars: Keys): Keys => jobWith({ schedule: `0 0 9 ${written} * *`, calendars });
+  expect(save(api, monthly(day, { only: ['off'] }))).toMatchObject({ status: 201 });
+  expect(save(api, monthly(day, { except: ['off'] }))).toEqual({
+    status: 400,
+    text: expect.stringContaining(`write ${meant}`),
+  });
+  expect(save(api, monthly(meant, { except: ['off'] }))).toMatchObject({ status: 201 });
+});
+
 it('a stored mistake is refused once its key changes, and so is one that another key causes', () => {
   const api = new ApiHarness();
   restore(api, [jobWith({ retry: { interval: '1m' } }), jobWith({ name: 'b', retry: { interval: '1m' }, retries: 1 })]);

@@ -150,6 +150,12 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ env_secrets: { A: 'a' } }, { hasSecret: no }, { hasSecret: yes }],
   [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
   [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
+  [
+    { schedule: '0 9 LW * *', calendars: { except: 'off' } },
+    {},
+    {},
+    (warning) => ({ schedule: `0 9 ${part(warning, /write (\w+)$/)} * *` }),
+  ],
   [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],
   [{ notify: { on: ['failure'] } }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
   [{ command: undefined, heartbeat: {} }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
