@@ -46,9 +46,9 @@ const isShownTag = (key: string, value: string): boolean =>
   !(isReservedTag(key) || key === 'bootstrap' || (key === 'role' && value === 'dkron'));
 
 const removalHelp = `
-This command doesn't ask, and can't be undone:
+This command can't be undone:
   - Active runs on the node are recorded as lost.
-  - Jobs with per_node lose the node's history, and its work that is not done.
+  - Work that only this node can do is no longer listed, and jobs with per_node lose its history.
   - Long outputs that the node has kept can no longer be read in full.
   - Jobs that match no other node can't run.
 
@@ -71,8 +71,9 @@ export function addNodesCommand(program: Command, host: CliHost): void {
     .action((node: string, options: ApiOptions) => showNode(node, options, host));
   addApiOptions(members.command('remove <node>'))
     .description('Revoke an outbound agent and stop its runs, or remove an offline node that will not return')
+    .option('--yes', 'Remove it without asking, even if it has work that is not done')
     .addHelpText('after', removalHelp)
-    .action((node: string, options: ApiOptions) => removeNodeOrToken(node, options, host));
+    .action((node: string, options: RemovalOptions) => removeNodeOrToken(node, options, host));
   addApiOptions(members.command('prune <duration>'))
     .description('Remove all outbound agents that have been away for this long, such as 7d')
     .option('--yes', 'Remove them without asking for confirmation')
@@ -96,9 +97,11 @@ function passOptionsOn(group: Command, command: Command): void {
   for (const [key, value] of Object.entries(group.opts())) command.setOptionValue(key, value);
 }
 
+type RemovalOptions = ApiOptions & { readonly yes?: true };
+
 async function removeAbsentHosts(
   duration: string,
-  { api, json, yes }: ApiOptions & { readonly yes?: true },
+  { api, json, yes }: RemovalOptions,
   host: CliHost,
 ): Promise<void> {
   const awayMs = parseDurationMs(duration);
@@ -115,14 +118,13 @@ async function removeAbsentHosts(
       .map(({ Name }) => Name);
   const shown = await withApi(api, host, readNames);
   host.output.error(`Away for ${duration} or more: ${visible(shown.join(', ') || 'no outbound agent')}\n`);
-  if (shown.length > 0 && !yes) {
-    await withApi(api, host, async (client) => {
-      for (const name of shown) host.output.error(await readStrandedText(client, name));
-    });
-    if (host.terminal.ask === null)
-      throw new CliError("can't ask for confirmation without a terminal: use --yes to remove these nodes");
-    if (!(await answersYes(`Remove ${quantity(shown.length, 'node')}?`, host))) return;
-  }
+  await withApi(api, host, async (client) => {
+    for (const name of shown) {
+      if (!yes) host.output.error(await readStrandedText(client, name));
+      host.output.error(await readOwedText(client, name));
+    }
+  });
+  if (shown.length > 0 && !yes && !(await confirmRemoval(quantity(shown.length, 'node'), host))) return;
   await withApi(api, host, async (client) => {
     // A host may have returned while the user was reading the question.
     const removed = (await readNames(client)).filter((name) => shown.includes(name));
@@ -131,13 +133,22 @@ async function removeAbsentHosts(
   });
 }
 
+async function confirmRemoval(nodes: string, host: CliHost): Promise<boolean> {
+  if (host.terminal.ask === null)
+    throw new CliError(`can't ask for confirmation without a terminal: use --yes to remove ${nodes}`);
+  return await answersYes(`Remove ${nodes}?`, host);
+}
+
 /** `nodes remove` is also another name of `nodes revoke`. */
-async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHost): Promise<void> {
+async function removeNodeOrToken(name: string, options: RemovalOptions, host: CliHost): Promise<void> {
   const tokens = await withApi(options.api, host, (client) =>
     client.send({ method: 'GET', path: 'v1/registration-tokens', about: 'the tokens' }),
   );
-  if (tokens.status === 200 && objectsIn(tokens).some(({ id }) => id === name)) await revoke(name, options, host);
-  else await listMembers({ ...options, remove: name }, host);
+  if (tokens.status === 200 && objectsIn(tokens).some(({ id }) => id === name)) return await revoke(name, options, host);
+  const owed = await withApi(options.api, host, (client) => readOwedText(client, name));
+  host.output.error(owed);
+  if (owed !== '' && !options.yes && !(await confirmRemoval(visible(name), host))) return;
+  await listMembers({ ...options, remove: name }, host);
 }
 
 interface MembersOptions extends ApiOptions, NodeTagOptions {
@@ -240,13 +251,12 @@ async function removeNode(client: ApiClient, node: string, host: CliHost): Promi
   const path = `v1/members/${encodeURIComponent(node)}` as const;
   const stranded = await readStrandedText(client, node);
   const interrupted = await readInterruptedText(client, node);
-  const owed = await readOwedText(client, node);
   const answer = await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
   const { outbound, registration_token: token } = objectIn(answer);
   const sequel = outbound
     ? ', and its key was revoked'
     : ' from the list. If it is started again, it rejoins the cluster';
-  host.output.error(`${visible(node)} was removed${sequel}\n${interrupted}${stranded}${owed}`);
+  host.output.error(`${visible(node)} was removed${sequel}\n${interrupted}${stranded}`);
   host.output.error(
     `Long outputs that ${visible(node)} has kept can no longer be fetched in full; only their ends are stored\n`,
   );

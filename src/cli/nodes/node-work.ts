@@ -75,12 +75,12 @@ export async function readStrandedText(client: ApiClient, node: string): Promise
   return `Warning: ${quantity(total, 'job')} can't run on any other node: ${visible(jobs.join(', ') + more)}\n`;
 }
 
-/** Returns a warning about the work that a node leaves undone when it is removed. */
+/** Names the work that a node would leave undone if it were removed. Empty if there is none. */
 export async function readOwedText(client: ApiClient, node: string): Promise<string> {
   const path = `v1/members/${encodeURIComponent(node)}/work` as const;
   const answer = await client.send({ method: 'GET', path, about: `the node ${visible(node)}` });
   const owed = answer.status === 200 ? objectIn(answer).owed : undefined;
   if (owed === undefined || owed.total === 0) return '';
   const jobs = [...new Set(owed.rows.map(({ job }) => job))].join(', ');
-  return `Warning: ${visible(node)} had ${quantity(owed.total, 'run')} not done, which may no longer be listed. Check these jobs: ${visible(jobs)}\n`;
+  return `${visible(node)} has ${quantity(owed.total, 'run')} not done, in these jobs: ${visible(jobs)}. After its removal, work that no other node can do is no longer listed\n`;
 }

@@ -155,14 +155,16 @@ describe.each([
     expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
   });
 
-  it('that have missed an earlier run point to the rerun, and warn when they are removed', async () => {
+  it('that have missed an earlier run point to the rerun, and are only removed if that is confirmed', async () => {
     const { api, run } = fleetWith(isPerNode, { latest_only: false });
     const cli = await commandLineOf(api);
     launchWithout(api.state, isPerNode, ['h-0018']);
     run(() => null);
     expect((await cli('rerun', 'backup', '--failed-nodes', '--run')).error).toContain('rerun --not-done --job backup');
     api.members = hosts.map((name) => memberOf(name, name === 'h-0018' ? 'failed' : 'alive'));
-    expect((await cli('nodes', 'remove', 'h-0018')).error).toContain('h-0018 had 1 run not done');
+    expect((await cli('nodes', 'remove', 'h-0018')).error).toMatch(/h-0018 has 1 run not done.*use --yes/s);
+    // The work is still there.
+    expect((await cli('nodes', 'remove', 'h-0018', '--yes')).error).toMatch(/has 1 run not done.*h-0018 was removed/s);
   });
 
   it('get a warning if they run with other parameters than in their failed run', async () => {
