@@ -67,7 +67,7 @@ const IN_FLIGHT_MS = 5_000;
 async function judgeProbes(node: NodeProcess, lastUpgradeMs: number): Promise<void> {
   const dkron = new DkronClient(node);
   const isRed = ({ success, output = '' }: ShownExecution): boolean =>
-    !success && /^exit status 1\b|^[^\n]*\b500\b/.test(output);
+    !success && /^exit status 1\b|^received response code does not match/.test(output);
   const startOf = ({ started_at: at }: ShownExecution): number => Date.parse(at);
   const hasBoth = (attempts: readonly ShownExecution[], name: string): boolean => {
     const own = attempts.filter((attempt) => attempt.node_name === name);
