@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { clientKinds, processorNames } from '../../src/state/jobs/executors.ts';
 import { cli } from '../support/cli/cli.ts';
 import { checksTokens, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
+const configFolder = new TemporaryFolder();
 let nodes: readonly NodeProcess[] = [];
 let server: NodeProcess;
 let admin = '';
@@ -41,7 +43,15 @@ async function attempts(name: string): Promise<readonly string[]> {
 }
 
 beforeAll(async () => {
-  nodes = await NodeProcess.startCluster({ servers: 1, agents: 2, flags: [fewThreads, checksTokens] });
+  // Only nodes with a Kubernetes cluster are candidates for its jobs. None of them is run.
+  configFolder.write('kubeconfig.json', {
+    'current-context': 'test',
+    clusters: [{ name: 'test', cluster: { server: 'https://127.0.0.1:9' } }],
+    users: [{ name: 'test', user: { token: 'unused' } }],
+    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+  });
+  const kubernetes = ['--kubernetes=on', `--kubernetes-config=${join(configFolder.path, 'kubeconfig.json')}`];
+  nodes = await NodeProcess.startCluster({ servers: 1, agents: 2, flags: [fewThreads, checksTokens, ...kubernetes] });
   const [first] = nodes;
   if (first === undefined) throw new Error('there is no node');
   server = first;
@@ -66,13 +76,29 @@ beforeAll(async () => {
   expect((await carillon(admin, 'nodes', 'allow', 'a2', 'data-')).exitCode).toBe(0);
 }, 240_000);
 
-afterAll(() => Promise.all(nodes.map((node) => node.dispose())));
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.dispose()));
+  configFolder.remove();
+});
 
 describe('an operator with a prefix', { timeout: 60_000 }, () => {
   const request = { executor: 'http', executor_config: { method: 'GET', url: 'http://127.0.0.1:9/' } };
+  const messages = {
+    gcppubsub: { project: 'shop', topic: 'orders' },
+    grpc: { url: '127.0.0.1:9/shop.Orders/Close' },
+    kafka: { brokerAddress: '127.0.0.1:9', topic: 'orders' },
+    nats: { url: 'nats://127.0.0.1:9', subject: 'orders' },
+    rabbitmq: { url: 'amqp://127.0.0.1:9', 'queue.name': 'orders' },
+  };
+  const payloadKeys = { gcppubsub: 'data', grpc: 'body', kafka: 'message', nats: 'message', rabbitmq: 'message.body' };
 
-  it.each([
+  it.each<readonly [string, object]>([
     ['a command', {}],
+    ['a Kubernetes job', { executor: 'kubernetes', executor_config: { image: 'alpine' } }],
+    ...clientKinds.map((executor): [string, object] => [
+      `a file as a message of ${executor}`,
+      { executor, executor_config: { ...messages[executor], [`${payloadKeys[executor]}.file`]: '/x' } },
+    ]),
     ['a container', { executor: 'container', executor_config: { image: 'alpine' } }],
     ['an executor plugin', { executor: 'mine' }],
     ['a processor plugin', { tags: { node: 'a1' }, processors: { mine: {} } }],
@@ -93,6 +119,26 @@ describe('an operator with a prefix', { timeout: 60_000 }, () => {
     expect((await save(operator, shell('team-command', 'a1'))).status).toBe(201);
     expect(await stored('team-command')).toMatchObject({ saved_by_operator: true });
     expect((await carillon(operator, 'run', 'team-command')).exitCode).toBe(0);
+  });
+
+  it.each(clientKinds)('can save a message of %s for a server, but not for a reserved node', async (executor) => {
+    const message = { executor, executor_config: messages[executor] };
+    expect((await save(operator, shell('team-message', 'a2', message))).status).toBe(403);
+    expect((await save(operator, shell('team-message', 's1', message))).status).toBe(201);
+  });
+
+  it("can use all built-in processors but the one that writes to the server's disk", async () => {
+    const settings: Readonly<Record<string, object>> = {
+      email: { emails: 'ann@example.com' },
+      webhook: { url: 'http://127.0.0.1:9/' },
+    };
+    const refused: string[] = [];
+    for (const name of processorNames) {
+      const processors = { [name]: settings[name] ?? {} };
+      const { status } = await save(operator, shell('team-processed', 'a1', { processors }));
+      if (status !== 201) refused.push(`${name} ${status}`);
+    }
+    expect(refused).toEqual(['files 403']);
   });
 
   it("can't reach a reserved node, whose list the nodes show", async () => {
@@ -144,6 +190,14 @@ describe('an operator with a prefix', { timeout: 60_000 }, () => {
     await save(operator, shell('team-call', 's1', { ...request, executor_config: { method: 'GET', url } }));
     const { out, error } = await carillon(operator, 'run', 'team-call');
     expect(out + error).toContain('401');
+  });
+
+  it("can't read a file of the server with a URL", async () => {
+    const url = `file://${server.dataDir}/data/admin-token`;
+    await save(operator, shell('team-file', 's1', { ...request, executor_config: { method: 'GET', url } }));
+    const { exitCode, out, error } = await carillon(operator, 'run', 'team-file');
+    expect(await attempts('team-file')).toEqual(['s1 failed']);
+    expect([exitCode === 0, (out + error).includes(admin)]).toEqual([false, false]);
   });
 
   it('starts nothing with a webhook, a rerun or a backfill on a node that no longer accepts the job', async () => {

@@ -33,6 +33,13 @@ const ways = [
     host: '',
     hasKey: true,
   },
+  {
+    name: "the Compose file of a team's server",
+    command: 'CARILLON_INBOUND_ADDR=:$INBOUND_PORT CARILLON_INBOUND_URL=http://localhost exec sh bin/container.sh',
+    host: '',
+    hasKey: false,
+    hasInbound: true,
+  },
   { name: 'a server with a key', command: `${npmStart} --encrypt=${key}`, host: '127.0.0.1', hasKey: true },
 ];
 
@@ -42,13 +49,13 @@ describe('another user of the host can neither read nor start anything', {
   ...needsRoot,
   timeout: 240_000,
 }, () => {
-  it.each(ways)('with $name', async ({ command, host, hasKey }) => {
+  it.each(ways)('with $name', async ({ command, host, hasKey, hasInbound }) => {
     const folder = new TemporaryFolder();
     chmodSync(folder.path, 0o755);
     const [work, temporary] = [path.join(folder.path, 'work'), path.join(folder.path, 'tmp')];
     for (const made of [work, temporary]) mkdirSync(made, { mode: 0o755 });
     symlinkSync(path.join(repository, 'bin'), path.join(work, 'bin'));
-    const [http = 0, gossip = 0, rpc = 0] = await freePorts(3);
+    const [http = 0, gossip = 0, rpc = 0, inboundPort = 0] = await freePorts(4);
     const env = {
       PATH: process.env.PATH,
       HOME: work,
@@ -56,6 +63,7 @@ describe('another user of the host can neither read nor start anything', {
       CARILLON_HTTP_ADDR: `${host}:${http}`,
       CARILLON_BIND_ADDR: `127.0.0.1:${gossip}`,
       CARILLON_RPC_PORT: String(rpc),
+      INBOUND_PORT: String(inboundPort),
       CARILLON_THREADS: 'compact',
       CARILLON_CONTAINER_SOCKET: path.join(work, 'no-engine'),
     };
@@ -81,10 +89,11 @@ describe('another user of the host can neither read nor start anything', {
       await waitUntil(async () => (await asOwner('POST', '/v1/jobs/mine/run')).status === 200, { what: 'a run' });
       await waitUntil(() => existsSync(path.join(work, 'carillon.jobs/notes')), { what: 'the job is running' });
 
-      const ports = await expectLockedOut({ pids: pidsOf(), folders: [work, temporary], secrets: [key, password] });
-      expect([new Set(ports.tcp), ports.udp]).toEqual(
-        hasKey ? [new Set([http, gossip, rpc]), [gossip]] : [new Set([http]), []],
-      );
+      const installation = { pids: pidsOf(), folders: [work, temporary], secrets: [key, password], inboundPort };
+      const { tcp, udp } = await expectLockedOut(installation);
+      const forNodes = hasKey ? [gossip, rpc] : [];
+      expect(new Set(tcp)).toEqual(new Set([http, ...forNodes, ...(hasInbound ? [inboundPort] : [])]));
+      expect(udp).toEqual(hasKey ? [gossip] : []);
       expect((await asOwner('GET', '/v1/jobs?consistent')).headers['x-total-count']).toBe('1');
     } finally {
       const ended = node.exitCode === null ? once(node, 'exit') : null;

@@ -40,6 +40,8 @@ export interface Installation {
   readonly folders: readonly string[];
   /** Texts that no other user may learn. */
   readonly secrets: readonly string[];
+  /** The port for pings, webhooks and outbound agents, on which the other routes don't exist. */
+  readonly inboundPort: number;
 }
 
 const job = '{"name":"theirs","schedule":"@every 1s","executor":"shell","executor_config":{"command":"id"}}';
@@ -51,6 +53,7 @@ export async function expectLockedOut({
   pids,
   folders,
   secrets,
+  inboundPort,
 }: Installation): Promise<{ tcp: number[]; udp: number[] }> {
   const portOf = ([, address = '']: readonly string[]): number => Number.parseInt(address.split(':')[1] ?? '', 16);
   const inTables = (name: string) => [name, `${name}6`].flatMap((table) => socketsOf(pids, table, 9));
@@ -63,7 +66,7 @@ export async function expectLockedOut({
       const url = `http://127.0.0.1:${port}${path}`;
       const { out } = await asStranger('curl', '-s', '-m', '20', '-o', '/dev/null', '-w', '%{http_code}', url, ...more);
       // The ports for other nodes don't speak HTTP.
-      expect(['401', '000'], url).toContain(out);
+      expect(port === inboundPort ? ['404'] : ['401', '000'], url).toContain(out);
     }
   }
   for (const row of socketsOf(pids, 'unix', 6).filter((one) => one[3] === UNIX_LISTEN))
