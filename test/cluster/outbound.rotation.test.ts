@@ -275,7 +275,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
 
   it('when it is removed, it stops its job and exits, and only returns with a new token', async () => {
     await untilBegun(await startJob(server, 'web1', waitingFor('never')));
-    const { error } = await carillon('nodes', 'remove', 'web1');
+    const { error } = await carillon('nodes', 'remove', 'web1', '--yes');
     expect(error).toContain('its key was revoked\nWarning: it had 1 active run, which will be recorded as lost');
     expect((await agent.exited()).code).toBe(exitCodes.agentRefused);
     await agent.boot();
