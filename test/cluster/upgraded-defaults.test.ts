@@ -24,7 +24,10 @@ const request = (url: string, more: object = {}) => ({
   executor_config: { method: 'GET', url, ...more },
 });
 
-const rowsFor = (app: string): Readonly<Record<string, Row>> => ({
+/** A job that is now refused, and keeps these keys. */
+const refused = (keys: object): Row => ({ job: { ...script('true'), ...keys }, gets: keys });
+
+const rowsFor = (app: string, envFile: string): Readonly<Record<string, Row>> => ({
   'failed-dump': { job: script('false | gzip > dump.gz'), turnsRed: true },
   'status-500': { job: request(`${app}/broken`), turnsRed: true },
   'login-page': { job: request(`${app}/private`), turnsRed: true },
@@ -34,8 +37,20 @@ const rowsFor = (app: string): Readonly<Record<string, Row>> => ({
   'ignored-option': { job: { executor_config: { command: '#!/bin/sh -e\nfalse\ntrue', shell: 'true' } } },
   'cut-value': { job: script('test "$HOSTS" = a', { env: 'HOSTS=a,b,c' }) },
   'cut-command': { job: { executor_config: { command: 'echo a=1&dry=1 && false' } } },
-  'unused-delays': { job: { ...script('true'), retry: { interval: '5s' } } },
-  'unknown-pool': { job: { ...script('true'), pool: 'none' } },
+  'stopped-reader': { job: script('if cat /etc/passwd | grep -q root; then true; fi') },
+  'inner-pipe': { job: { executor_config: { command: "sh -c 'false | cat'" } } },
+  'cut-password': { job: script('true', { env_file: envFile }), turnsRed: true },
+  'missing-certificate': {
+    job: request(app, { tlsCertificateFile: '/missing', tlsCertificateKeyFile: '/missing' }),
+    turnsRed: true,
+  },
+  'unreadable-headers': { job: request(app, { headers: 'Accept: text/plain' }) },
+  'ignored-user': { job: script('true', { user: 'nobody' }) },
+  'unused-delays': refused({ retry: { interval: '5s' } }),
+  'unknown-pool': refused({ pool: 'none' }),
+  'unknown-calendar': refused({ calendars: { except: ['none'] } }),
+  'useless-day': refused({ schedule: '0 0 9 LB * MON-FRI' }),
+  'listed-nodes': refused({ tags: { node: 'except a, b' } }),
   'kept-count': { job: { ...script('true'), retention: { age: '2160h' } }, gets: { retention: { count: 100 } } },
   'dated-work': {
     job: { ...script('true', { env: `DAY=\${run.date}` }), schedule: '0 0 3 1 1 *' },
@@ -66,7 +81,33 @@ async function failingJobs(dkron: DkronClient, names: readonly string[]): Promis
   return failing;
 }
 
-async function checkConverted(node: NodeProcess, rows: Readonly<Record<string, Row>>): Promise<void> {
+/** It fails if two of its runs overlap. */
+const exclusive = { name: 'exclusive', concurrency: 'forbid', ...script('mkdir lock && sleep 1 && rmdir lock') };
+const filed = { name: 'filed', schedule: '@manually', node: 'n0', command: 'true' };
+
+/** Manual runs, deletions and `apply` follow the new rules with the jobs of the previous release. */
+async function checkActions(node: NodeProcess, folder: TemporaryFolder): Promise<void> {
+  const dkron = new DkronClient(node);
+  await Promise.all([dkron.run('exclusive'), dkron.run('exclusive')]);
+  await dkron.untilEnded('exclusive', 2);
+  expect((await dkron.executions('exclusive')).map(({ success }) => success)).toEqual([true, true]);
+
+  const attempts = await dkron.executions('plain-sh');
+  await ask(node, 'DELETE', 'jobs/plain-sh');
+  await ask(node, 'POST', 'jobs/plain-sh/changes/latest/undo');
+  expect(await dkron.executions('plain-sh')).toEqual(attempts);
+
+  const names = async () => (await ask(node, 'GET', 'jobs')).map(({ name }: { name: string }) => name);
+  const before = await names();
+  await runProgram(current, node, 'apply', path.join(folder.path, 'filed.json'), '--prune', '--yes');
+  expect([await names(), (await dkron.job('filed')).disabled]).toEqual([before, true]);
+}
+
+async function checkConverted(
+  node: NodeProcess,
+  rows: Readonly<Record<string, Row>>,
+  folder: TemporaryFolder,
+): Promise<void> {
   const dkron = new DkronClient(node);
   const names = Object.keys(rows);
   expect(await failingJobs(dkron, names)).toEqual(names.filter((name) => rows[name]?.turnsRed));
@@ -76,6 +117,7 @@ async function checkConverted(node: NodeProcess, rows: Readonly<Record<string, R
     // A job with a key that is now refused can still be edited.
     await dkron.create({ ...stored, displayname: 'edited' });
   }
+  await checkActions(node, folder);
   const { text } = await node.request({ method: 'GET', path: '/v1/settings' });
   expect(JSON.parse(text)).toMatchObject({ clock_change: 'once', catchup_window: 'half_interval' });
 }
@@ -86,12 +128,17 @@ it.runIf(earlier !== '')(
   async () => {
     const folder = new TemporaryFolder();
     onTestFinished(() => folder.remove());
-    const rows = rowsFor(await startApplication());
+    folder.write('env', 'PASSWORD=abc$def\n');
+    folder.write('filed.json', filed);
+    const rows = rowsFor(await startApplication(), path.join(folder.path, 'env'));
     const node = await NodeProcess.start({ flags: [fewThreads], program: install(folder, 'n0', earlier) });
     onTestFinished(() => node.dispose());
     const dkron = new DkronClient(node);
     for (const [name, { job }] of Object.entries(rows)) await dkron.create({ name, ...job });
     expect(await failingJobs(dkron, Object.keys(rows))).toEqual([]);
+    await dkron.create(exclusive);
+    await runProgram(earlier, node, 'apply', path.join(folder.path, 'filed.json'), '--yes');
+    await runProgram(earlier, node, 'jobs', 'disable', 'filed');
     const backup = path.join(folder.path, 'backup');
     await runProgram(earlier, node, 'backup', '-o', backup);
 
@@ -100,12 +147,12 @@ it.runIf(earlier !== '')(
     await node.boot();
     const isConverted = async () => 'latest_only' in (await dkron.job('dated-work'));
     await waitUntil(isConverted, { what: 'the cluster has adopted the new defaults' });
-    await checkConverted(node, rows);
+    await checkConverted(node, rows, folder);
 
     const restored = await NodeProcess.start({ flags: [fewThreads] });
     onTestFinished(() => restored.dispose());
     await runProgram(current, restored, 'restore', backup);
-    await checkConverted(restored, rows);
+    await checkConverted(restored, rows, folder);
   },
 );
 
@@ -168,6 +215,8 @@ async function joinAndLeave(server: NodeProcess, name: string, program: string):
     return (await dkron.executions('on-all')).some(({ node_name: node, success }) => node === name && success);
   };
   await waitUntil(hasRun, { what: `${name} has run the job`, deadlineMs: 60_000 });
+  await dkron.run('untagged', '?wait');
+  expect((await dkron.executions('untagged')).map(({ node_name: node }) => node)).toContain(name);
   // The leader records new nodes every second.
   await ask(server, 'PUT', `jobs/free/planned-runs/${name}?create`, { at: '3s' });
   await expect
@@ -195,6 +244,7 @@ it.runIf(earlier !== '')(
     for (const name of ['paused', 'free']) await dkron.create({ ...onServer, name });
     await ask(node, 'POST', 'schedule-pauses', { until: '1h', selector: { names: ['paused'] } });
     await dkron.create({ ...script('true'), name: 'on-all', tags: { fleet: 'db' } });
+    await dkron.create({ ...script('true'), name: 'untagged' });
     await joinAndLeave(node, 'former', earlier);
     const message = { brokerAddress: '127.0.0.1:9', topic: 'orders', key: 'ann' };
     await dkron.create({ name: 'to-kafka', executor: 'kafka', executor_config: message });
