@@ -1,4 +1,3 @@
-import { anchorAfterEdit } from '../../src/state/schedules/anchors.ts';
 import { type Instant, type JobName, jobName, type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import type { ScheduleSpec } from '../../src/schedule/schedule.ts';
 import { type BulkChange, needsBulkChange } from '../../src/state/jobs/bulk-changes.ts';
@@ -14,6 +13,7 @@ import type { JobDefinition, JobRecord } from '../../src/state/jobs/records.ts';
 import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { anchorAfterEdit } from '../../src/state/schedules/anchors.ts';
 import { effectsOfEdit } from '../../src/state/schedules/edit-effects.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { planMove } from '../../src/state/schedules/moves.ts';

@@ -1,4 +1,3 @@
-import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -17,6 +16,7 @@ import {
 } from '../../../src/state/jobs/rehearsal.ts';
 import { describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
 import { totalMsOf } from '../../../src/state/runs/days/day-lines.ts';
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { countInvalidPlans } from '../runs/plan-warnings.ts';

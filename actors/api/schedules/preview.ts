@@ -1,4 +1,3 @@
-import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { compareInstants, instantOfMs, jobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import {
   flag,
@@ -23,6 +22,7 @@ import {
 } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { firstDueInstance } from '../jobs/nodes/instance-views.ts';
 import { Refusal, reject } from '../server/refusals.ts';

@@ -1,4 +1,3 @@
-import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
@@ -12,6 +11,7 @@ import type { EventId } from '../../../src/state/machine/change-messages.ts';
 import type { JobPage, JobQuery } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Table } from '../../../src/state/machine/tables.ts';
+import { anchorAfterEdit } from '../../../src/state/schedules/anchors.ts';
 import { effectsOfEdit } from '../../../src/state/schedules/edit-effects.ts';
 import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';

@@ -99,11 +99,7 @@ function passOptionsOn(group: Command, command: Command): void {
 
 type RemovalOptions = ApiOptions & { readonly yes?: true };
 
-async function removeAbsentHosts(
-  duration: string,
-  { api, json, yes }: RemovalOptions,
-  host: CliHost,
-): Promise<void> {
+async function removeAbsentHosts(duration: string, { api, json, yes }: RemovalOptions, host: CliHost): Promise<void> {
   const awayMs = parseDurationMs(duration);
   if (awayMs === null || awayMs <= 0)
     throw new CliError(`nodes prune: "${duration}" is not valid: expected a duration such as 7d or 12h`);
@@ -144,7 +140,8 @@ async function removeNodeOrToken(name: string, options: RemovalOptions, host: Cl
   const tokens = await withApi(options.api, host, (client) =>
     client.send({ method: 'GET', path: 'v1/registration-tokens', about: 'the tokens' }),
   );
-  if (tokens.status === 200 && objectsIn(tokens).some(({ id }) => id === name)) return await revoke(name, options, host);
+  if (tokens.status === 200 && objectsIn(tokens).some(({ id }) => id === name))
+    return await revoke(name, options, host);
   const owed = await withApi(options.api, host, (client) => readOwedText(client, name));
   host.output.error(owed);
   if (owed !== '' && !options.yes && !(await confirmRemoval(visible(name), host))) return;

@@ -1,4 +1,3 @@
-import { anchorAfterEdit } from '../schedules/anchors.ts';
 import {
   compareInstants,
   EPOCH_INSTANT,
@@ -52,6 +51,7 @@ import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
+import { anchorAfterEdit } from '../schedules/anchors.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
 import { noteEnabled } from './applied-jobs.ts';
 import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
-import { NightWorld } from '../../../../support/api/night-world.ts';
 
 it('POST /v1/rehearsals checks deadlines in the time zone that is set in the schedule, as in TZ=Asia/Tokyo', () => {
   const api = new ApiHarness();

@@ -16,15 +16,18 @@ it.each([
   ['@every 24h', 26, '@every 12h', '03-02 14:00'],
   ['@every 24h', 24.5, '@every 48h', '03-04 00:30'],
   ['@manually', 46, '@every 12h', '03-03 10:00'],
-])('if %s is changed after %d hours to %s, the next run is announced and starts on %s', (old, hours, schedule, time) => {
-  const world = new NightWorld('2027-03-01T00:00:00Z').save('a', { schedule: old, timezone: 'UTC' });
-  world.pass(hours * 60);
-  const [, preview] = world.ask('GET', `/v1/schedule/preview?name=a&tz=UTC&spec=${encodeURIComponent(schedule)}`);
-  world.save('a', { schedule });
-  const expected = `2027-${time.replace(' ', 'T')}:00Z`;
-  expect([preview.next[0], world.ask('GET', '/v1/jobs/a')[1].next]).toEqual([expected, expected]);
-  expect(world.until(expected)).toEqual([`a ${time}`]);
-});
+])(
+  'if %s is changed after %d hours to %s, the next run is announced and starts on %s',
+  (old, hours, schedule, time) => {
+    const world = new NightWorld('2027-03-01T00:00:00Z').save('a', { schedule: old, timezone: 'UTC' });
+    world.pass(hours * 60);
+    const [, preview] = world.ask('GET', `/v1/schedule/preview?name=a&tz=UTC&spec=${encodeURIComponent(schedule)}`);
+    world.save('a', { schedule });
+    const expected = `2027-${time.replace(' ', 'T')}:00Z`;
+    expect([preview.next[0], world.ask('GET', '/v1/jobs/a')[1].next]).toEqual([expected, expected]);
+    expect(world.until(expected)).toEqual([`a ${time}`]);
+  },
+);
 
 it('a new interval begins with the edit while a server has the previous release', () => {
   const harness = new StateHarness(undefined, oldestLevel);
