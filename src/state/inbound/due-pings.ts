@@ -1,4 +1,5 @@
 import { recordOmission } from '../runs/verdict/decisions.ts';
+import { intervalMsOf } from '../schedules/anchors.ts';
 
 /*
  * The due times of a heartbeat. The scheduler launches them like those of other jobs, but they then wait for a ping
@@ -7,7 +8,6 @@ import { recordOmission } from '../runs/verdict/decisions.ts';
 
 import type { JobName, WallMs } from '../../common/units.ts';
 import { instantOfMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { goDurationMs } from '../../encoding/go-text.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -29,13 +29,6 @@ export const pingsOf = ({ overlay }: Ledger, job: JobName): Pings => overlay.tab
 
 export function changePings(ledger: Ledger, job: JobName, changes: Partial<Pings>): void {
   ledger.overlay.table('pings').put(job, { ...pingsOf(ledger, job), ...changes });
-}
-
-/** Returns the interval of `@every`. The other side's phase is unknown, so it is counted from the last ping. */
-export function intervalMsOf({ schedule }: Pick<JobRecord, 'schedule'>): number | null {
-  const [, interval] = /^@every\s+([^\s;]+)(?: after the last run)?$/i.exec(schedule) ?? [];
-  const intervalMs = interval === undefined ? null : goDurationMs(interval);
-  return intervalMs === null ? null : Math.max(1, Math.floor(intervalMs / 1_000)) * 1_000;
 }
 
 /** Whether the ping for a due time has arrived before the scheduler launched it. */
@@ -120,6 +113,7 @@ export function takeDueTime(
 ): Meaning {
   const { name } = job;
   const { waiting, earlyDueMs } = pingsOf(ledger, name);
+  // The other side's phase is unknown, so an interval is counted from the last ping.
   const intervalMs = intervalMsOf(job);
   // Each due time needs its own ping.
   const unanswered = waiting.filter(({ dueMs }) => dueMs !== due?.forMs);

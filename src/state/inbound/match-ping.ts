@@ -3,8 +3,9 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { ExecutionRecord, RunPurpose } from '../runs/records.ts';
+import { intervalMsOf } from '../schedules/anchors.ts';
 import type { Ping } from './command-fields.ts';
-import { findNextDueTime, findWaitingDueTime, intervalMsOf, pingsOf } from './due-pings.ts';
+import { findNextDueTime, findWaitingDueTime, pingsOf } from './due-pings.ts';
 import { EARLY_PING_MS } from './outages.ts';
 import { noNode, type PingedRun, type Report } from './records.ts';
 

@@ -1,11 +1,18 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { intervalMsOf } from '../inbound/due-pings.ts';
+import { goDurationMs } from '../../encoding/go-text.ts';
 import { isActive } from '../jobs/job-schedule.ts';
 import type { JobDefinition, JobRecord } from '../jobs/records.ts';
 import { isUpgradingFrom013, type RuleSource } from '../machine/command-levels.ts';
 
 /** A shorter delay doesn't justify an interval that begins at another time than people expect. */
 const NOTICEABLE_DELAY_MS = 3_600_000;
+
+/** Returns the interval of `@every`, in whole seconds as it is scheduled. Null for other schedules. */
+export function intervalMsOf({ schedule }: Pick<JobRecord, 'schedule'>): number | null {
+  const [, interval] = /^@every\s+([^\s;]+)(?: after the last run)?$/i.exec(schedule) ?? [];
+  const intervalMs = interval === undefined ? null : goDurationMs(interval);
+  return intervalMs === null ? null : Math.max(1, Math.floor(intervalMs / 1_000)) * 1_000;
+}
 
 /**
  * Returns the time from which a job that is saved counts its intervals. A new interval begins with the edit, unless the job

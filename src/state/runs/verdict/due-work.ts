@@ -1,6 +1,5 @@
 import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
-import { intervalMsOf } from '../../inbound/due-pings.ts';
 import { catchupOf } from '../../inbound/grace.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
@@ -10,6 +9,7 @@ import { withAllowList } from '../../nodes/allow-lists.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import type { ExpectedNode } from '../../nodes/records.ts';
 import { isShortLivedNode, neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
+import { intervalMsOf } from '../../schedules/anchors.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
 import { findRange } from '../../schedules/time-range.ts';
 import { zoneSinceMs } from '../../settings/records.ts';
