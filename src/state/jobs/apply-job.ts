@@ -99,6 +99,12 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
   return disabled ? { fromMs: nowMs, untilMs: wallMs(0) } : { fromMs: before?.fromMs ?? wallMs(0), untilMs: nowMs };
 }
 
+/** If the skipped time has passed while the job was disabled, nobody means to skip the next one too. */
+function keepsSkip(ledger: Ledger, { skipsNext, disabled, next }: JobRecord, nowMs: WallMs): boolean {
+  if (isUpgradingFrom013(ledger)) return skipsNext;
+  return skipsNext && !(disabled && wallMsOfInstant(next) <= nowMs);
+}
+
 /** Past work can't be judged by other parents or other nodes. */
 function excusedAfterEdit(stored: JobRecord | undefined, job: SubmittedJob, nowMs: WallMs): WallMs {
   if (stored === undefined) return wallMs(0);
@@ -308,7 +314,7 @@ function timingFields(ledger: Ledger, command: SetJob, index: LogIndex, stored: 
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
     anchorMs: awaitsEnd ? openAnchorMs : anchorAfterEdit(ledger, stored, job, command.nowMs),
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
-    skipsNext: stored?.skipsNext === true && job.parentJob === '',
+    skipsNext: stored !== undefined && keepsSkip(ledger, stored, command.nowMs) && job.parentJob === '',
     next: awaitsEnd
       ? ZERO_INSTANT
       : recompute
@@ -464,6 +470,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     lastDisabled: disabledPeriod(stored, command.disabled, command.nowMs),
     lastDecision: decisionAfterEdit(stored, command.nowMs),
     quarantine: enabled ? null : stored.quarantine,
+    skipsNext: keepsSkip(ledger, stored, command.nowMs),
     ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.
     scheduleRevision: enabled ? index : stored.scheduleRevision,
