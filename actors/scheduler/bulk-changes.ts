@@ -13,6 +13,7 @@ import type { JobDefinition, JobRecord } from '../../src/state/jobs/records.ts';
 import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { anchorAfterEdit } from '../../src/state/schedules/anchors.ts';
 import { effectsOfEdit } from '../../src/state/schedules/edit-effects.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { planMove } from '../../src/state/schedules/moves.ts';
@@ -113,7 +114,7 @@ export class BulkChanges {
         continue;
       }
       const { job: definition } = result;
-      const anchorMs = definition.schedule === job.schedule ? job.anchorMs : nowMs;
+      const anchorMs = anchorAfterEdit(this.#reader, job, definition, nowMs);
       const minutes = change.edit?.moves?.find((move) => move.job === job.name)?.minutes;
       const move =
         minutes === undefined || definition.schedule === job.schedule

@@ -51,6 +51,7 @@ import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
+import { anchorAfterEdit } from '../schedules/anchors.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
 import { noteEnabled } from './applied-jobs.ts';
 import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';
@@ -311,7 +312,7 @@ function timingFields(ledger: Ledger, command: SetJob, index: LogIndex, stored: 
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
-    anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    anchorMs: awaitsEnd ? openAnchorMs : anchorAfterEdit(ledger, stored, job, command.nowMs),
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     skipsNext: stored !== undefined && keepsSkip(ledger, stored, command.nowMs) && job.parentJob === '',
     next: awaitsEnd
