@@ -68,6 +68,7 @@ import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
 import { dayRoutes } from './runs/days.ts';
 import { executionRoutes } from './runs/executions.ts';
+import { laterStepRoutes } from './runs/later-steps.ts';
 import { launchRoutes } from './runs/launches.ts';
 import { nightRoutes } from './runs/nights/routes.ts';
 import { obstacleRoutes } from './runs/obstacles.ts';
@@ -154,6 +155,7 @@ export const routes: readonly Route[] = [
   ...submissionPauseRoutes,
   ...runRoutes,
   ...obstacleRoutes,
+  ...laterStepRoutes,
   ...failedNodeRoutes,
   ...jobChangeRoutes,
   ...jobVersionRoutes,

@@ -41,7 +41,10 @@ async function compare(scope: Scope, effort: Effort, size: number): Promise<Find
   const usualMs = new Map(usual.map(({ row, processorMs }) => [row, processorMs]));
   const readings = large.flatMap((played) => readingsOf(played, usualMs.get(played.row) ?? 0));
   const failed = 2 * [...creations, ...reads, ...changes].length - usual.length - large.length;
-  return { readings: [...readings, figure('failed rows', 'count', failed, atMost(0, 'see standard error'))], curves: [] };
+  return {
+    readings: [...readings, figure('failed rows', 'count', failed, atMost(0, 'see standard error'))],
+    curves: [],
+  };
 }
 
 function readingsOf({ row, processorMs, floorMs, roundTrips, delayMs }: Played, usualMs: number): readonly Reading[] {

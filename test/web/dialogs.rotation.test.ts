@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../simulation/actions/harness/cluster.ts';
 import { MINUTE_MS, timeText } from '../simulation/actions/harness/starts.ts';
 import { needsBrowser, openBrowser } from './support/browser.ts';
-import { open } from './support/job-form.ts';
+import { open, select, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 import { SimulatedSite } from './support/simulated-site.ts';
 
@@ -23,7 +23,8 @@ describe('dialogs and forms', needsBrowser, () => {
     site.close();
   });
 
-  const ask = (method: string, target: string, json?: object) => site.use((cluster) => cluster.ask(method, target, json));
+  const ask = (method: string, target: string, json?: object) =>
+    site.use((cluster) => cluster.ask(method, target, json));
   const apply = (jobs: object) => site.use((cluster) => cluster.apply(jobs));
   const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
   const inDialog = (text: string | RegExp) => page.getByRole('dialog').getByText(text).waitFor();
@@ -34,6 +35,104 @@ describe('dialogs and forms', needsBrowser, () => {
     await apply({ ...manual, name: 'only-there', tags: { node: 'a2' } });
     await page.getByRole('menuitem', { name: 'Drain…' }).click();
     await inDialog('only-there');
+  });
+
+  it("show what a node's new list would do, and keep the list of another tab", async () => {
+    const listOf = async () => JSON.stringify(await ask('GET', '/v1/nodes'));
+    await site.go(page, 'nodes/a2');
+    await click('Change…');
+    await page.getByLabel('Accepted jobs').selectOption('some');
+    const prefixes = page.getByLabel(/^Beginnings of names/);
+    await prefixes.fill('data-*');
+    await inDialog('write the beginning without a star');
+    expect(await page.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true);
+    await prefixes.fill('data- etl-');
+    await inDialog('a2 will accept only jobs that begin with data- or etl- from');
+    await takePicture(page, 'allow-list');
+    expect(await listOf()).not.toContain('etl-');
+    await click('Save');
+    await page.locator('.node-vitals').getByText('only jobs that begin with data- or etl-').waitFor();
+
+    await click('Change…');
+    await page.getByLabel('Accepted jobs').selectOption('all');
+    await inDialog('a2 will accept all jobs');
+    await ask('PUT', '/v1/members/a2/allow', { prefixes: ['shop-'] });
+    await click('Save');
+    await inDialog('This list was changed in the meantime');
+    expect(await listOf()).toContain('"prefixes":["shop-"]');
+  });
+
+  it('announce the parameters that each step of a chain gets, and the run then follows these steps', async () => {
+    const step = { command: 'work', tags: { node: 'a1' } };
+    const table = { name: 'table', default: 'all', choices: ['all', 'users'] };
+    await apply([
+      { ...manual, name: 'extract', params: { table: 'all', mode: 'quick' } },
+      { ...step, name: 'load', after: { jobs: ['extract'] }, params: [table, { name: 'mode', default: 'safe' }] },
+      { ...step, name: 'tell', after: { jobs: ['load'] } },
+    ]);
+    const announced = () =>
+      page.getByRole('list', { name: 'Jobs that follow' }).getByRole('listitem').allTextContents();
+    await site.go(page, 'jobs/extract?with=');
+    await page.getByRole('textbox', { name: 'table' }).fill('orders');
+    await expect
+      .poll(announced)
+      .toEqual([expect.stringMatching(/^load will be blocked: the parameter table must be one of all, users/)]);
+    await page.getByRole('textbox', { name: 'table' }).fill('users');
+    await expect.poll(announced).toEqual(['Then load runs table=usersmode=safe', 'Then tell runs ']);
+    await takePicture(page, 'run-with-chain');
+    await site.use(async (cluster) => {
+      cluster.script = ({ job }) => ({ fails: job === 'tell' });
+    });
+    await click('Run');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    const starts = await site.use(async (cluster) => {
+      await cluster.runFor(5_000);
+      cluster.script = () => ({});
+      return cluster.starts;
+    });
+    expect(starts.map(({ job, params }) => [job, params])).toEqual([
+      ['extract', { table: 'users', mode: 'quick' }],
+      ['load', { table: 'users', mode: 'safe' }],
+      ['tell', {}],
+    ]);
+    await site.go(page, `jobs/extract/runs/${starts[0]?.id}`);
+    await page.getByText('tell failed').waitFor();
+    await page.getByRole('list', { name: 'Later steps' }).getByText('table=users').waitFor();
+    await takePicture(page, 'run-chain');
+    await ask('DELETE', '/v1/jobs/tell');
+  });
+
+  it('ask before a second run starts beside an active one', async () => {
+    const count = () => site.use(async ({ starts }) => starts.filter(({ job }) => job === 'twice').length);
+    await site.use(async (cluster) => {
+      cluster.script = () => ({ runMs: 20_000 });
+      await cluster.apply({ ...manual, name: 'twice', concurrency: 'allow' });
+      await cluster.must('run twice --detach --yes');
+      await cluster.runFor(1_000);
+    });
+    await site.go(page, 'jobs/twice');
+    await page.getByRole('button', { name: /^Run (?:now|again)/ }).click();
+    await inDialog('both will run at the same time');
+    await site.use((cluster) => cluster.runFor(1_000));
+    expect(await count()).toBe(1);
+  });
+
+  it('say that a node is cordoned', async () => {
+    await ask('POST', '/v1/members/a2/cordon');
+    await site.go(page, 'nodes/a2');
+    await page.getByRole('heading', { level: 1 }).getByText('Cordoned').waitFor();
+    await ask('DELETE', '/v1/members/a2/cordon');
+  });
+
+  it("say that comments in YAML aren't saved, and find the manual without a page", async () => {
+    await site.go(page, 'docs');
+    await page.waitForURL('**/ui/docs/README');
+    await site.go(page, 'jobs/twice/edit');
+    await select(page, 'YAML');
+    await yamlIn(page).press('Control+End');
+    await page.keyboard.insertText('\n# ask Ann first');
+    await page.getByText("Comments aren't saved").waitFor();
+    page.once('dialog', (question) => void question.accept());
   });
 
   it('ask before a planned run is cancelled', async () => {
@@ -74,7 +173,7 @@ describe('dialogs and forms', needsBrowser, () => {
     await ask('PUT', '/v1/webhooks/chat', { url: 'http://chat.invalid/hook' });
     await site.go(page, 'settings#alerts');
     await click('More for chat');
-    await apply({ ...manual, name: 'talks', notify: { to: ['chat'] } });
+    await apply({ ...manual, name: 'talks', notify: { to: ['webhook:chat'] } });
     await page.getByRole('menuitem', { name: 'Delete…' }).click();
     await inDialog('talks');
   });
@@ -102,29 +201,36 @@ describe('dialogs and forms', needsBrowser, () => {
     await click('More for berlin');
     await page.getByRole('menuitem', { name: /^Backfill/ }).click();
     await inDialog('Europe/Berlin');
-    expect(await page.getByRole('dialog').innerText()).toMatch(/ 0?2:00/);
+    expect(await page.getByRole('dialog').textContent()).toMatch(/\D0?2:00/);
     await takePicture(page, 'backfill-zone');
   });
 
   it('cut off neither a local time, a reason beside parameters nor a label of Schedule', async () => {
-await site.use(async (cluster) => {
-  await cluster.apply({ ...manual, name: 'far', schedule: '0 22 * * *', timezone: 'America/Los_Angeles', params: { table: 'orders' } });
-  cluster.script = () => ({ fails: true });
-  await cluster.must('run far --param table=customers --detach --yes');
-  await cluster.runFor(5_000);
-});
-const cutOff = `[...document.querySelectorAll('.due span, .runs td[title], .agenda')]
+    await site.use(async (cluster) => {
+      await cluster.apply({
+        ...manual,
+        name: 'far',
+        schedule: '0 22 * * *',
+        timezone: 'America/Los_Angeles',
+        params: { table: 'orders' },
+      });
+      cluster.script = () => ({ fails: true });
+      await cluster.must('run far --param table=customers --detach --yes');
+      await cluster.runFor(5_000);
+    });
+    const cutOff = `[...document.querySelectorAll('.due span, .runs td[title], .agenda')]
   .filter((one) => one.scrollWidth > one.clientWidth + 1).map((one) => one.textContent)`;
-for (const path of ['jobs/far', 'schedule']) {
-  await site.go(page, path);
-  await page.locator('.due, .agenda').first().waitFor();
-  await site.settle(page);
-  await takePicture(page, path.replace('/', '-'));
-  expect(await page.evaluate(cutOff)).toEqual([]);
-}
-});
+    for (const path of ['jobs/far', 'schedule']) {
+      await site.go(page, path);
+      await page.locator('.due, .agenda').first().waitFor();
+      await site.settle(page);
+      await takePicture(page, path.replace('/', '-'));
+      expect(await page.evaluate(cutOff)).toEqual([]);
+    }
+  });
 
-it.each([ ['Failures', 'Retry interval', '30s', /retries/i],
+  it.each([
+    ['Failures', 'Retry interval', '30s', /retries/i],
     ['Limits', 'Pool', 'nowhere', /pool/i],
     ['Hours', 'Allowed hours, one per line', 'except SAT; SUN', /except/],
   ])('show the refusal of a value in "%s" at its field', async (section, label, value, reason) => {
@@ -134,7 +240,7 @@ it.each([ ['Failures', 'Retry interval', '30s', /retries/i],
     await field.fill(value);
     await click('Save changes');
     await field.and(page.locator('[aria-invalid="true"]')).waitFor();
-    expect(await page.locator('.field', { has: field }).innerText()).toMatch(reason);
+    expect(await page.locator('.field', { has: field }).textContent()).toMatch(reason);
     await takePicture(page, `refusal-${section}`);
     page.once('dialog', (question) => void question.accept());
   });

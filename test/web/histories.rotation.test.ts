@@ -50,7 +50,7 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
       page
         .locator('.run-group')
         .filter({ has: page.getByText(words, { exact: true }) })
-        .allInnerTexts()
+        .textContent()
         .then(String);
     expect(keysIn(await groupOf('3 runs failed'))).toEqual(failed);
     expect(keysIn(await groupOf(`${keys.length - 3} runs`)).filter((key) => failed.includes(key))).toEqual([]);

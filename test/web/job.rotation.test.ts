@@ -380,8 +380,8 @@ describe('a job in the web UI', needsBrowser, () => {
       await dialog.getByText('1 setting will change:').waitFor();
       await create({ name: 'shared', owner: 'Data', displayname: 'Shared', ...second });
       await dialog.getByRole('button', { name: 'Restore 1 setting' }).click();
-await dialog.getByText('The job has changed in the meantime').waitFor();
-await dialog.getByText('2 settings will change:').waitFor();
+      await dialog.getByText('The job has changed in the meantime').waitFor();
+      await dialog.getByText('2 settings will change:').waitFor();
     });
   });
 

@@ -257,7 +257,8 @@ describe('the Jobs page', needsBrowser, () => {
     const existing = async (): Promise<number> => (await Promise.all(names.map(jobOf))).filter((job) => job).length;
     await visit('/ui/jobs?q=closed', async (page) => {
       const sent: string[] = [];
-      const isChange = (request: Request): boolean => request.method() !== 'GET' && !/\/(?:match|deletion-plans)$/.test(request.url());
+      const isChange = (request: Request): boolean =>
+        request.method() !== 'GET' && !/\/(?:match|deletion-plans)$/.test(request.url());
       page.on('request', (request) => void (isChange(request) && sent.push(request.url())));
       await page.getByRole('link', { name: 'closed-a' }).waitFor();
       for (const key of ['j', 'x', 'j', 'j', 'Shift+X']) await page.keyboard.press(key);
@@ -409,7 +410,7 @@ describe('the Jobs page', needsBrowser, () => {
       const row = page.getByRole('row').filter({ hasText: 'off' });
       await row.hover();
       expect(await page.getByRole('button', { name: 'Run off now' }).count()).toBe(0);
-await row.getByRole('link', { name: 'off' }).press('r');
+      await row.getByRole('link', { name: 'off' }).press('r');
       await page.getByRole('alert').getByText('off was not run.').waitFor();
       await page.getByRole('alert').getByRole('button', { name: 'Enable' }).click();
       await row.getByText('manual', { exact: true }).waitFor();

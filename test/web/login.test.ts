@@ -226,6 +226,10 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
       else await page.getByRole('heading', { level: 1 }).waitFor();
       expect(await page.getByText('other', { exact: true }).count(), name).toBe(0);
     }
+    await page.getByRole('button', { name: 'More for n0' }).waitFor();
+    expect(await page.getByRole('button', { name: /^Cordon/ }).count()).toBe(0);
+    await page.goto('/ui/settings#secrets');
+    await page.getByText(/^No secrets .*shop-/).waitFor();
     expect([refused, complaints]).toEqual([[], []]);
     await page.close();
   });

@@ -236,7 +236,7 @@ describe('work that was not done', needsBrowser, () => {
         .getByRole('button', { name: /^Cancel/ })
         .click();
       await page.getByRole('button', { name: 'Cancel run' }).click();
-await row('c17-end Cancelled').waitFor();
+      await row('c17-end Cancelled').waitFor();
       await row('c17-welcome').getByRole('link').click();
       await page.getByText(/^Planned.*Took/).waitFor();
     });

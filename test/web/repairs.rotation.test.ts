@@ -80,7 +80,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
 
   it('asks before a manual run, on its page and in the list, if it runs again after a pause', async () => {
     await create({ name: 'held', schedule: '@yearly' });
-await call(node(), 'POST', '/v1/schedule-pauses', { selector: { names: ['held'] }, until: '1h' });
+    await call(node(), 'POST', '/v1/schedule-pauses', { selector: { names: ['held'] }, until: '1h' });
     await create({ name: 'held', schedule: '@every 1s' });
     await expect.poll(() => read('held')).toMatchObject({ runs_after_pause: true });
     await visit('/ui/jobs/held', async (page) => {

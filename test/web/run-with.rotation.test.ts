@@ -112,7 +112,7 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
           await takePicture(page, `planned-${look}`);
           await planned.getByRole('button', { name: /^Cancel/ }).press('Enter');
           await page.getByRole('button', { name: 'Cancel run' }).click();
-await planned.getByText('No run is planned for later').waitFor();
+          await planned.getByText('No run is planned for later').waitFor();
         },
         options,
       );

@@ -25,7 +25,7 @@ const holidays = [
 ].join('\r\n');
 
 describe('the Settings page', needsBrowser, () => {
-  const { node, visit } = startInterface();
+  const { node, visit, create } = startInterface();
   const ask = async (method: string, path: string, body?: object): Promise<unknown> =>
     JSON.parse((await node().requestAsOwner({ method, path, ...(body && { body: JSON.stringify(body) }) })).text);
   const choose = (page: Page, name: string, buffer: Buffer): Promise<void> =>
@@ -194,6 +194,17 @@ describe('the Settings page', needsBrowser, () => {
       await page.getByRole('button', { name: 'Save' }).click();
       expect((await saved).postDataJSON()).toEqual({ value: key });
       await page.getByRole('row').filter({ hasText: 'deploy-key' }).waitFor();
+    });
+  });
+
+  it("says why a secret can't be deleted, even if its job is newer than the page", async () => {
+    await ask('PUT', '/v1/secrets/db', { value: 'long enough' });
+    await visit('/ui/settings#secrets', async (page) => {
+      await page.getByRole('button', { name: 'More for db' }).click();
+      await create({ name: 'needs-db', env_secrets: { DB: 'db' } });
+      await page.getByRole('menuitem', { name: 'Delete…' }).click();
+      await page.getByRole('dialog').getByText('Used by: needs-db').waitFor();
+      expect(await page.getByRole('button', { name: 'Delete db' }).isDisabled()).toBe(true);
     });
   });
 

@@ -1,15 +1,16 @@
-import { listOf, nullable, objectOf, text } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobDefinition } from '../../../src/state/jobs/records.ts';
-import { allowTag, describeAllowed, withAllowList } from '../../../src/state/nodes/allow-lists.ts';
+import { allowTag, describeAllowed, prefixesIn, withAllowList } from '../../../src/state/nodes/allow-lists.ts';
 import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { checkVersion, entryChanged, versionQuery } from '../settings/entry-versions.ts';
 import { findMember } from './members.ts';
 
 const limits = {
@@ -34,6 +35,7 @@ const setAllowList = route('PUT /v1/members/:node/allow', {
   tag: 'members',
   summary: 'Set which jobs a node accepts from others than admins.',
   access: 'admin',
+  query: versionQuery,
   body: {
     ...objectOf({
       prefixes: {
@@ -41,6 +43,7 @@ const setAllowList = route('PUT /v1/members/:node/allow', {
         description:
           'The beginnings of the names of these jobs. An empty text stands for all. With null, an agent accepts all jobs, and a server only HTTP and broker jobs without files.',
       },
+      dry_run: optional({ ...flag, description: 'Only return what would happen.' }),
     }),
     example: '{"prefixes":["data-"]}',
   },
@@ -55,9 +58,10 @@ const setAllowList = route('PUT /v1/members/:node/allow', {
       }),
     ],
   },
-  errors: ['node_not_found', 'servers_too_old', ...writeCodes],
-  handle({ path, body }, services: Pick<Services, 'state' | 'writes' | 'cluster' | 'jobIndex'>) {
+  errors: ['node_not_found', entryChanged, 'servers_too_old', ...writeCodes],
+  handle({ path, query, body }, services: Pick<Services, 'state' | 'writes' | 'cluster' | 'jobIndex'>) {
     const { name: node, tags } = findMember(services, path.node);
+    checkVersion(query, 'list', prefixesIn(tags));
     const prefixes = body.prefixes === null ? null : checkPrefixes(body.prefixes);
     const before = tagsWithName(node, tags);
     const { [allowTag]: _, ...withoutList } = before;
@@ -74,7 +78,8 @@ const setAllowList = route('PUT /v1/members/:node/allow', {
           if (lost.size < limits.listedJobs && lacks === 'node' && losesNode(services.state.job(name)))
             lost.add(jobOfInstance(name));
         const answer = { node, accepts: describeAllowed(after), lost_jobs: [...lost].sort() };
-        reply(() => propose(services.writes, { type: 'setAllowList', node, prefixes }, () => answer));
+        if (body.dry_run === true) reply(() => answer);
+        else reply(() => propose(services.writes, { type: 'setAllowList', node, prefixes }, () => answer));
       });
   },
 });

@@ -4,18 +4,21 @@ import {
   count,
   listOf,
   named,
+  nullable,
   objectOf,
   oneOf,
   optional,
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
+import { prefixesIn } from '../../../src/state/nodes/allow-lists.ts';
 import { isRestarting } from '../../../src/state/nodes/handovers.ts';
 import { selectableTags, titleOfStatus } from '../../../src/state/nodes/shown-nodes.ts';
 import { actionsOfNode, nodeActions } from '../access/actions.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { versionOf } from '../settings/entry-versions.ts';
 import type { ClusterMember } from './cluster-view.ts';
 import { type LoadSources, nodeLoadSchema, readLoads, recentParameter } from './load.ts';
 import { listedMemberJson, memberSchema } from './members.ts';
@@ -60,6 +63,7 @@ const listedNodeSchema = named(
   objectOf({
     member: memberSchema,
     load: nodeLoadSchema,
+    allow_list: objectOf({ prefixes: nullable(listOf(text)), version: text }),
     actions: { ...listOf(oneOf(nodeActions)), description: 'What the caller can do with the node.' },
   }),
 );
@@ -164,6 +168,7 @@ const listNodes = route('GET /v1/nodes', {
         const toJson = ({ member, status }: Node) => ({
           member: listedMemberJson(services, member),
           actions: actionsOfNode(caller, member, status),
+          allow_list: { prefixes: prefixesIn(member.tags), version: versionOf(prefixesIn(member.tags)) },
           load: loads.ofNode(member.name, member),
         });
         answer({

@@ -18,7 +18,8 @@ export const versionQuery = {
 export const entryVersion = optional({ ...text, description: 'Only with `versions`.' });
 
 /** `content`: what a save replaces. Undefined if there is no such entry. */
-const versionOf = (content: unknown): string => (content === undefined ? 'none' : shortHash(JSON.stringify(content)));
+export const versionOf = (content: unknown): string =>
+  content === undefined ? 'none' : shortHash(JSON.stringify(content));
 
 export const versionJson = ({ versions }: { readonly versions: boolean | undefined }, content: unknown) =>
   versions === true ? { version: versionOf(content) } : {};

@@ -58,7 +58,8 @@ export function DueTimes({ times, zone, leftOut = [], waiting = [] }: Props) {
               {skipped === undefined ? (
                 <>
                   <span>{clock(at)}</span>
-                  <span className="quiet">{start === undefined ? ownTime : `waits until ${laterClock(start, at)}`}
+                  <span className="quiet">
+                    {start === undefined ? ownTime : `waits until ${laterClock(start, at)}`}
                   </span>
                   <span className="quiet">{fromNow(Math.max(0, Date.parse(start ?? at) - nowMs))}</span>
                 </>

@@ -7,7 +7,7 @@ import { useClusterZone } from '../api/cluster-zone.ts';
 import { usePlan } from '../api/plans.ts';
 import { roughly } from '../format/duration.ts';
 import { countText, pairTexts } from '../format/formats.ts';
-import { commonParams, defaultRules, type ParamRules, paramsAt } from '../format/run-params.ts';
+import { commonParams, defaultRules, type ParamRules, paramsAt, withoutDefaults } from '../format/run-params.ts';
 import { timeOfDay } from '../format/time-of-day.ts';
 import { backfillWords, scheduledDuringBackfill } from '../format/waiting.ts';
 import { jobZone } from '../format/zone.ts';
@@ -72,7 +72,7 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
       const own = paramsAt(rules, time);
       return Object.keys(own).length === 0 ? time : { time, params: own };
     });
-    const body = { due_times: dueTimes, at_once: Number(atOnce), params: commonParams(rules) };
+    const body = { due_times: dueTimes, at_once: Number(atOnce), params: withoutDefaults(params, commonParams(rules)) };
     attempt(async () => {
       await request('POST /v1/jobs/{job}/backfill', { path: { job: name }, body });
       onClose();

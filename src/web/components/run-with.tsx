@@ -1,16 +1,19 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } from 'react';
-import type { Job, ListedJob, RunInput } from '../../../dist/api-types.d.ts';
+import type { Job, ListedJob, Operations, RunInput } from '../../../dist/api-types.d.ts';
+import { describeObstacles, type Obstacles, obstaclesOf } from '../../state/runs/explanations/run-obstacles.ts';
 import { request } from '../api/client.ts';
 import { allows } from '../api/offers.ts';
 import { usePlan } from '../api/plans.ts';
 import { usePlacement, useTargets } from '../api/targets.ts';
+import { countText } from '../format/formats.ts';
 import { readRunOn, runOnWords, tagsFor } from '../format/run-on.ts';
-import { choicesOf, type Param } from '../format/run-params.ts';
-import { fieldTime } from '../format/time-of-day.ts';
+import { choicesOf, type Param, withoutDefaults } from '../format/run-params.ts';
+import { fieldTime, timeOfDay } from '../format/time-of-day.ts';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
+import { Params } from './params.tsx';
 import { RunNotes, runAfterAsking } from './run-obstacles.tsx';
 import { Segments } from './segments.tsx';
 import { useAttempt } from './use-attempt.ts';
@@ -42,24 +45,36 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
   const [start, setStart] = useState<string | null>(null);
   const client = useQueryClient();
   const mayChange = allows(job, 'override') && start === null;
-  const { plan: notes = [] } = usePlan(
-    ['run', job.name],
-    async (signal) => (await request('GET /v1/jobs/{job}/obstacles', { path: { job: job.name }, signal })).body.notes,
-  );
   const changed = Object.entries(saved).flatMap(([key, value]) => {
     const now = others[key as keyof typeof saved];
     return now === value ? [] : [[key, now]];
   });
+  const path = { job: job.name };
+  const givenParams = withoutDefaults(params, values);
+  const body: RunInput = { params: givenParams, ...(mayChange ? Object.fromEntries(changed) : {}) };
+  const ofStart = usePlan(
+    ['run', job.name],
+    async (signal) => (await request('GET /v1/jobs/{job}/obstacles', { path, signal })).body,
+  );
+  const hasChildren = (job.dependent_jobs ?? []).length > 0;
+  const ofSteps = usePlan(
+    ['later steps', job.name, body],
+    async (signal) => (await request('POST /v1/jobs/{job}/later-steps', { path, body, signal })).body,
+    { isOff: !hasChildren },
+  );
+  const isPlanned = ofStart.plan !== undefined && (!hasChildren || ofSteps.plan !== undefined);
+  const notes = ofStart.plan?.notes ?? [];
+  const obstacles =
+    ofStart.plan && obstaclesOf(ofStart.plan, job.per_node === true, body.node ? [body.node] : undefined);
   const submit = (event: FormEvent): void => {
     event.preventDefault();
-    const path = { job: job.name };
-    const body: RunInput = { params: values, ...(mayChange ? Object.fromEntries(changed) : {}) };
+    if (!isPlanned) return;
     attempt(async () => {
       if (start === null) {
         const options = { isPerNode: job.per_node === true, seenNotes: notes };
         if ((await runAfterAsking(job.name, body, options)) === null) return;
       } else {
-        const plan = { at: new Date(start).toISOString(), params: values };
+        const plan = { at: new Date(start).toISOString(), params: givenParams };
         await request('POST /v1/jobs/{job}/planned-runs', { path, body: plan });
         client.invalidateQueries({ queryKey: ['GET /v1/jobs/{job}/planned-runs'] }).catch(() => undefined);
       }
@@ -85,9 +100,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
         {mayChange && <Others job={job} values={others} set={(key, value) => setOthers({ ...others, [key]: value })} />}
         <div className="sunken">
           {start === null ? (
-            <p>
-              <b>Starts now.</b> The job definition doesn't change.
-            </p>
+            obstacles && <StartNow obstacles={obstacles} />
           ) : (
             <p>
               <b>Starts later.</b> The run uses the job definition at that time.
@@ -95,17 +108,49 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
           )}
           {start === null && <RunNotes notes={notes} />}
           {given.length > 0 && <p className="code">{given.map((pair) => pair.join('=')).join(' ')}</p>}
+          {ofSteps.latest && <LaterSteps {...ofSteps.latest} />}
         </div>
-        <Problem error={error} />
+        <Problem error={error ?? (ofStart.error ?? ofSteps.error)?.message ?? null} />
         <div className="dialog-buttons">
           <DialogDismiss className="button plain">Cancel</DialogDismiss>
-          <button className="button main" type="submit" disabled={isBusy}>
+          <button className="button main" type="submit" disabled={isBusy || !isPlanned}>
             <Icon name={start === null ? 'run' : 'clock'} />
             {start === null ? 'Run' : 'Plan run'}
           </button>
         </div>
       </form>
     </Dialog>
+  );
+}
+
+function StartNow({ obstacles }: { readonly obstacles: Obstacles }) {
+  const reasons = describeObstacles(obstacles, timeOfDay);
+  return reasons.length === 0 ? (
+    <p>
+      <b>Starts now.</b> The job definition doesn't change.
+    </p>
+  ) : (
+    <p>
+      <b>Can't simply start:</b> {reasons.join(', and ')}. You will be asked what to do.
+    </p>
+  );
+}
+
+const shownSteps = 8;
+
+function LaterSteps({ steps, hidden_steps: hidden }: Operations['POST /v1/jobs/{job}/later-steps']['answer']) {
+  if (steps.length + hidden === 0) return <p>No other job will run.</p>;
+  const blockedFirst = steps.toSorted((a, b) => Number('blocked' in b) - Number('blocked' in a));
+  const further = Math.max(steps.length - shownSteps, 0) + hidden;
+  return (
+    <ul aria-label="Jobs that follow">
+      {blockedFirst.slice(0, shownSteps).map(({ job, params, blocked }) => (
+        <li key={job}>
+          {blocked === undefined ? `Then ${job} runs` : `${job} will be blocked: ${blocked}`} <Params params={params} />
+        </li>
+      ))}
+      {further > 0 && <li>and {countText(further, 'further job')}</li>}
+    </ul>
   );
 }
 

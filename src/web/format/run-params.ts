@@ -43,14 +43,24 @@ function valueAt({ source, fixed }: ParamRule, time: string): string {
   return source === 'date' ? date : new Date(Date.parse(`${date}T00:00:00Z`) - dayMs).toISOString().slice(0, 10);
 }
 
+type Values = Readonly<Record<string, string>>;
+
+/** Forms begin with the defaults. If these were sent, they would replace the defaults of the later steps of a chain. */
+export const withoutDefaults = (params: readonly Param[], values: Values): Values =>
+  Object.fromEntries(
+    Object.entries(values).filter(
+      ([name, value]) => value !== (params.find((one) => one.name === name)?.default ?? ''),
+    ),
+  );
+
 /** Returns the parameters that are the same for all runs. */
-export const commonParams = (rules: ParamRules): Readonly<Record<string, string>> =>
+export const commonParams = (rules: ParamRules): Values =>
   Object.fromEntries(
     Object.entries(rules).flatMap(([name, { source, fixed }]) => (source === 'fixed' ? [[name, fixed]] : [])),
   );
 
 /** Returns the parameters that depend on the scheduled time. */
-export const paramsAt = (rules: ParamRules, time: string): Readonly<Record<string, string>> =>
+export const paramsAt = (rules: ParamRules, time: string): Values =>
   Object.fromEntries(
     Object.entries(rules).flatMap(([name, rule]) => (rule.source === 'fixed' ? [] : [[name, valueAt(rule, time)]])),
   );

@@ -75,8 +75,13 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
       opens_at: opening,
       under_way: { waits_until: opening },
     });
-    const { entries } = await cluster.ask<Agenda>('GET', `/v1/agenda?from=${timeText(0)}&to=${timeText(1_400 * MINUTE_MS)}`);
-const origins = entries.flatMap(({ state, jobs }) => (state === 'failed' ? [] : jobs.flatMap((job) => job.trigger ?? [])));
+    const { entries } = await cluster.ask<Agenda>(
+      'GET',
+      `/v1/agenda?from=${timeText(0)}&to=${timeText(1_400 * MINUTE_MS)}`,
+    );
+    const origins = entries.flatMap(({ state, jobs }) =>
+      state === 'failed' ? [] : jobs.flatMap((job) => job.trigger ?? []),
+    );
     expect(origins.sort()).toEqual(['backfill', 'backfill', 'backfill', 'manual']);
   });
 

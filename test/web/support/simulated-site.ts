@@ -35,7 +35,7 @@ export class SimulatedSite {
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   readonly #pending = new Set<ServerResponse>();
   #socket: WebSocketRoute | null = null;
-#cluster: Cluster | null = null;
+  #cluster: Cluster | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
   get url(): string {
@@ -67,17 +67,23 @@ export class SimulatedSite {
   /** The page gets no events, so it only changes when it asks. */
   async open(browser: Browser): Promise<WatchedPage> {
     const watched = await openPage(browser, this.url);
-    await watched.page.routeWebSocket(/\/v1\/events/, (socket) => { this.#socket = socket; this.reportEvent(); });
-return watched; }
+    await watched.page.routeWebSocket(/\/v1\/events/, (socket) => {
+      this.#socket = socket;
+      this.reportEvent();
+    });
+    return watched;
+  }
 
-/** Makes the page ask again for everything, as after an interruption of its events. */
-reportEvent(): void { this.#socket?.send('{"type":"listening"}'); }
+  /** Makes the page ask again for everything, as after an interruption of its events. */
+  reportEvent(): void {
+    this.#socket?.send('{"type":"listening"}');
+  }
 
   async go(page: Page, path: string): Promise<void> {
     await page.clock.setFixedTime(Math.ceil(MIDNIGHT_MS + (await this.use(async ({ nowMs }) => nowMs))));
     // An address that only differs in its fragment would not be loaded.
-if (path.includes('#')) await page.goto('about:blank');
-await page.goto(`/ui/${path}`);
+    if (path.includes('#')) await page.goto('about:blank');
+    await page.goto(`/ui/${path}`);
   }
 
   /** Waits until the page has its responses, has drawn them, and asks for nothing more. */

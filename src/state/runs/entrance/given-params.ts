@@ -14,7 +14,8 @@ import type { NewRun, StartRequest } from './requests.ts';
 const only = (values: StringMap, isKept: (name: string, value: string) => boolean): StringMap =>
   sortedMap(Object.fromEntries(Object.entries(values).filter(([name, value]) => isKept(name, value))));
 
-const declares = (job: JobRecord, name: string): boolean => paramsOf(job).some((param) => param.name === name);
+export const paramsForStep = (job: JobRecord, given: StringMap): StringMap =>
+  only(given, (name) => paramsOf(job).some((param) => param.name === name));
 
 /** Returns what the first run of a cycle was given. `complete`: its input with the defaults. */
 export function findGivenParams(
@@ -44,7 +45,7 @@ export function findGivenParams(
 export function withGivenParams(job: JobRecord, run: NewRun): NewRun {
   const given = run.purpose?.origin === undefined ? undefined : run.purpose.given;
   if (given === undefined) return run;
-  const params = only(given.params, (name) => declares(job, name));
+  const params = paramsForStep(job, given.params);
   if (Object.keys(params).length === 0) return run;
   const input = { ...run.input, params: sortedMap({ ...params, ...run.input?.params }) };
   return { ...run, input: given.isData ? { ...input, isData: true } : input };

@@ -30,10 +30,7 @@ import { describeLostJobs, NodeActions } from './node-actions.tsx';
 /** What all rows need to know about the cluster. */
 export interface Cluster {
   /** Name of the leader. Null if there is none, and undefined if that isn't known. */
-  readonly leader:
-    | string
-    | null
-    | undefined;
+  readonly leader: string | null | undefined;
   readonly actions: ReadonlyMap<string, ListedNode['actions']>;
   readonly loads: ReadonlyMap<string, Load>;
   /** The replication state of the servers, as known by the leader. Null if it isn't known yet. */

@@ -1,8 +1,9 @@
 import { useState } from 'react';
-import type { Member } from '../../../../dist/api-types.d.ts';
+import type { ListedNode, Member } from '../../../../dist/api-types.d.ts';
 import { describeAllowed } from '../../../state/nodes/allow-lists.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { useRefusingNodes } from '../../api/targets.ts';
+import { ActionButton } from '../../components/action-button.tsx';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
@@ -12,6 +13,7 @@ import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { isServer, memberState, tagsOf } from '../../format/member.ts';
 import { RowActions } from '../settings/row-actions.tsx';
+import { AllowDialog } from './allow-dialog.tsx';
 import { isCordoning, NodeActions, rowActionOf } from './node-actions.tsx';
 import { NodeJobs } from './node-jobs.tsx';
 
@@ -31,7 +33,8 @@ export default function NodePage() {
     { concerns: ({ topic }) => topic === 'member' },
   );
   const { servers = [], agents = [] } = members.answer?.body ?? {};
-  const { member, actions = [] } = [...servers, ...agents].find((one) => one.member.Name === node) ?? {};
+  const listed = [...servers, ...agents].find((one) => one.member.Name === node);
+  const { member, actions = [] } = listed ?? {};
   const isUnknown = error?.code === 'node_not_found';
   const work = isUnknown ? undefined : answer?.body;
   const renewAll = (): void => {
@@ -49,7 +52,7 @@ export default function NodePage() {
         <span className="push" />
         {member && <NodeActions node={node} actions={actions} onDone={renewAll} isMenuOnly />}
       </div>
-      {member && <Vitals member={member} />}
+      {listed && <Vitals {...listed} onChanged={renewAll} />}
       {isUnknown && (
         <div className="card flush">
           <Nothing icon="nodes" title="Node not found">
@@ -85,7 +88,8 @@ export default function NodePage() {
   );
 }
 
-function Vitals({ member }: { readonly member: Member }) {
+function Vitals({ member, allow_list: list, onChanged }: ListedNode & { readonly onChanged: () => void }) {
+  const [isEditing, setEditing] = useState(false);
   const tags = tagsOf(member).map((tag) => (
     <span key={tag} className="tag">
       {tag}
@@ -103,7 +107,15 @@ function Vitals({ member }: { readonly member: Member }) {
       </div>
       <div>
         <dt>Operators may run</dt>
-        <dd>{describeAllowed(member.Tags)}</dd>
+        <dd>
+          {describeAllowed(member.Tags)}{' '}
+          <ActionButton route="PUT /v1/members/{node}/allow" className="link" onClick={() => setEditing(true)}>
+            Change…
+          </ActionButton>
+          {isEditing && (
+            <AllowDialog node={member.Name} list={list} onSaved={onChanged} onClose={() => setEditing(false)} />
+          )}
+        </dd>
       </div>
       {tags.length > 0 && (
         <div>

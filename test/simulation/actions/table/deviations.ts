@@ -123,7 +123,13 @@ export const deviations: readonly Deviation[] = [
     fates: { waiting: 'held' },
     ...heldByLaterPause,
   },
-  { actions: pauses, kinds: manualRuns, situation: 'waits for its hours', fates: { waiting: 'held' }, ...heldByLaterPause },
+  {
+    actions: pauses,
+    kinds: manualRuns,
+    situation: 'waits for its hours',
+    fates: { waiting: 'held' },
+    ...heldByLaterPause,
+  },
   {
     actions: pauses,
     kinds: ['a backfill'],
@@ -270,5 +276,9 @@ export const deviations: readonly Deviation[] = [
 
 export const deviationsOf = ({ action, kind, phase, situation }: Cell): readonly Deviation[] =>
   deviations.filter(
-    (one) => one.actions.includes(action) && one.kinds.includes(kind) && (one.phases?.includes(phase) ?? true) && (one.situation ?? situation) === situation,
+    (one) =>
+      one.actions.includes(action) &&
+      one.kinds.includes(kind) &&
+      (one.phases?.includes(phase) ?? true) &&
+      (one.situation ?? situation) === situation,
   );

@@ -60,8 +60,8 @@ function Losses({ plan, total }: { readonly plan: Plan; readonly total: number }
       {kept.length < total && (
         <p>
           You can restore the {total === 1 ? 'job' : 'jobs'}
-{owing.length > 0 && ' and the work that is not done'}{' '}
-          under Activity, with the stored runs and their output. Active runs continue.
+          {owing.length > 0 && ' and the work that is not done'} under Activity, with the stored runs and their output.
+          Active runs continue.
         </p>
       )}
     </>

@@ -69,7 +69,7 @@ export function Jobs() {
     if (!(kind === 'run' ? mayRun : mayChange)) return;
     const only = jobs.length === 1 ? loaded().find(({ name }) => name === jobs[0]) : undefined;
     // The server explains why a job can't run.
-if (only !== undefined && kind !== 'run' && !allows(only, kind === 'change' ? 'edit' : kind)) return;
+    if (only !== undefined && kind !== 'run' && !allows(only, kind === 'change' ? 'edit' : kind)) return;
     if (kind === 'delete') setToDelete(jobs);
     else if (kind === 'change') setToChange(jobs);
     else if (kind === 'run' && only !== undefined) void act(kind, jobs);

@@ -1,9 +1,7 @@
-import { Dialog, DialogDismiss } from '@ariakit/react';
-import { type ReactNode, useId, useState } from 'react';
+import { useId, useState } from 'react';
 import { request } from '../../../api/client.ts';
 import { usePlan } from '../../../api/plans.ts';
-import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
-import { useAttempt } from '../../../components/use-attempt.ts';
+import { PlanDialog } from '../../../components/plan-dialog.tsx';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { Notes } from '../../reruns/dialog.tsx';
 import { effectsOf } from '../../reruns/plan-rows.ts';
@@ -13,44 +11,6 @@ import { listWords, type NamedStep, stepWords } from './steps.ts';
 interface Props {
   readonly step: NamedStep;
   readonly onClose: () => void;
-}
-
-interface FrameProps extends Pick<Props, 'onClose'> {
-  readonly title: string;
-  readonly label: string;
-  /** Why the server would refuse the action. */
-  readonly refusal: Error | null;
-  /** Undefined until it is known what the action would do. */
-  readonly submit: (() => Promise<unknown>) | undefined;
-  readonly children: ReactNode;
-}
-
-function Frame({ title, label, refusal, submit, onClose, children }: FrameProps) {
-  const { attempt, error, isBusy } = useAttempt();
-  return (
-    <Dialog
-      className="dialog"
-      open
-      onClose={onClose}
-      hideOnInteractOutside={false}
-      backdrop={<div className="backdrop" />}
-    >
-      <DialogTitle>{title}</DialogTitle>
-      {children}
-      <Problem error={error ?? refusal?.message ?? null} />
-      <div className="dialog-buttons">
-        <DialogDismiss className="button plain">Cancel</DialogDismiss>
-        <button
-          className="button main"
-          type="button"
-          disabled={isBusy || submit === undefined}
-          onClick={() => submit && attempt(() => submit().then(onClose))}
-        >
-          {label}
-        </button>
-      </div>
-    </Dialog>
-  );
 }
 
 /** Shows the plan to repeat a step with the inputs of its night, and starts it. */
@@ -71,7 +31,7 @@ export function RerunStep({ step: named, onClose }: Props) {
   };
   const inputs = pairTexts(plan?.steps[0]?.parent_input ?? null);
   return (
-    <Frame
+    <PlanDialog
       title={`Rerun ${job} for ${stepWords(named)}?`}
       label="Rerun"
       refusal={error}
@@ -84,7 +44,7 @@ export function RerunStep({ step: named, onClose }: Props) {
         </p>
       )}
       {plan !== undefined && <Effects plan={plan} job={job} />}
-    </Frame>
+    </PlanDialog>
   );
 }
 
@@ -130,7 +90,7 @@ export function MarkDone({ step: named, onClose }: Props) {
     return conditions.length === 0 ? name : `${name} (when ${conditions.join(' and ')})`;
   });
   return (
-    <Frame
+    <PlanDialog
       title={`Mark ${job} as done for ${stepWords(named)}?`}
       label="Mark as done"
       refusal={error}
@@ -150,6 +110,6 @@ export function MarkDone({ step: named, onClose }: Props) {
           onChange={({ target }) => setValues(target.value)}
         />
       </div>
-    </Frame>
+    </PlanDialog>
   );
 }

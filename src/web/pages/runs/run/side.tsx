@@ -11,13 +11,14 @@ import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration } from '../../../format/duration.ts';
 import { placeWords } from '../../../format/elsewhere.ts';
-import { capital, locale, percent } from '../../../format/formats.ts';
+import { capital, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { activityPath, jobChainPath, jobPath, plannedRunPath, runPath, whyPath } from '../../../format/job-state.ts';
+import { activityPath, jobChainPath, plannedRunPath, runPath, whyPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { Attempts } from './attempts.tsx';
+import { LaterSteps } from './later-steps.tsx';
 import { lastGood, type RunProps } from './outcome.tsx';
 import { StoredOutput } from './stored-output.tsx';
 
@@ -40,8 +41,7 @@ export function Side({ run, runs, children }: RunProps & { readonly children: Re
       <Details run={run} job={job} changes={changes} />
       {run.state !== 'running' && job?.processors?.s3 !== undefined && <StoredOutput job={name} execution={run.id} />}
       {run.pod !== undefined && <Pod pod={run.pod} />}
-      {run.state === 'running' && <Followers names={job?.dependent_jobs ?? []} job={name} />}
-      {job !== undefined && isLinked(job) && <ChainLink job={run.job_name} run={run.run} />}
+      {job !== undefined && isLinked(job) && <Chain run={run} hasChildren={(job.dependent_jobs ?? []).length > 0} />}
       <LastGood run={run} runs={runs} />
     </div>
   );
@@ -70,10 +70,11 @@ function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick
 const isLinked = ({ parent_job: parent, dependent_jobs: children }: Job): boolean =>
   parent !== '' || (children ?? []).length > 0;
 
-const ChainLink = ({ job, run }: { readonly job: string; readonly run: string }) => (
-  <section className="card">
+const Chain = ({ run, hasChildren }: Pick<RunProps, 'run'> & { readonly hasChildren: boolean }) => (
+  <section className="card later-steps">
     <h2>Chain</h2>
-    <Link className="link" href={jobChainPath(job, run)}>
+    {hasChildren && <LaterSteps run={run} />}
+    <Link className="link" href={jobChainPath(run.job_name, run.run)}>
       Show all runs
     </Link>
   </section>
@@ -202,35 +203,6 @@ function secretsOf({ env_secrets: variables, executor_config: config }: Job): re
     ...Object.entries(variables ?? {}),
     ...[...headers].map(([, name = '', secret = '']) => [name, secret] as const),
   ];
-}
-
-const shownFollowers = 5;
-
-/** Lists the jobs that the given job triggers. */
-function Followers({ names, job }: { readonly names: readonly string[]; readonly job: string }) {
-  if (names.length === 0) return null;
-  const shown = names.slice(0, shownFollowers);
-  return (
-    <section className="card">
-      <h2>Next in chain</h2>
-      <ul>
-        {shown.map((name) => (
-          <li key={name}>
-            <Link className="link one-line" href={jobPath(name)}>
-              {name}
-            </Link>
-          </li>
-        ))}
-        {names.length > shown.length && (
-          <li>
-            <Link className="link" href={jobChainPath(job)}>
-              {(names.length - shown.length).toLocaleString(locale)} more
-            </Link>
-          </li>
-        )}
-      </ul>
-    </section>
-  );
 }
 
 function LastGood({ run, runs }: RunProps) {

@@ -92,7 +92,9 @@ describe('the plan for an uploaded crontab', () => {
     const plan = planOf(api, { text });
     expect(JSON.parse(plan.lines[0]?.job?.json ?? '').executor_config.placeholders).toBe('off');
     save(api, plan);
-    expect(planOf(api, { text }).lines.map(({ state, explanation }) => [state, explanation])).toEqual([['imported', undefined]]);
+    expect(planOf(api, { text }).lines.map(({ state, explanation }) => [state, explanation])).toEqual([
+      ['imported', undefined],
+    ]);
   });
 
   it("takes the first word in a user's crontab as the program, and gives each note its line", () => {

@@ -706,7 +706,7 @@ describe('the offer to run a time that a pause has skipped', () => {
   it('is never made for the time whose run follows the pause', () => {
     for (const step of [() => undefined, resume, start, () => world.finish('report')]) {
       step();
-expect(actionsAt('03:00').filter((action: string) => action !== 'stop')).toEqual([]);
+      expect(actionsAt('03:00').filter((action: string) => action !== 'stop')).toEqual([]);
     }
   });
 
@@ -721,7 +721,7 @@ expect(actionsAt('03:00').filter((action: string) => action !== 'stop')).toEqual
       () => world.finish('report'),
     ]) {
       step();
-expect(actionsAt('02:00').filter((action: string) => action !== 'stop')).toEqual([]);
+      expect(actionsAt('02:00').filter((action: string) => action !== 'stop')).toEqual([]);
     }
   });
 

@@ -13,11 +13,12 @@ afterEach(() => api.close());
 const billing = ['--owner', 'billing'];
 
 /** A pause that selects no job is refused. */
-const createInvoices = () => api.create({ name: 'billing-eu-invoices', owner: 'billing', tags: { role: 'web', dc: 'eu' } });
+const createInvoices = () =>
+  api.create({ name: 'billing-eu-invoices', owner: 'billing', tags: { role: 'web', dc: 'eu' } });
 
 it('carillon pause pauses schedules, and carillon resume with the same options ends the pause', async () => {
   createInvoices();
-const args = ['pause', ...billing, '--until', '06:00', '--reason', 'database upgrade'];
+  const args = ['pause', ...billing, '--until', '06:00', '--reason', 'database upgrade'];
   const { exitCode, out } = await api.cli(args);
   expect(exitCode).toBe(0);
   expect(out).toBe(
@@ -124,7 +125,7 @@ it('carillon resume continues the schedule of a job that was paused because of f
 
 it('carillon resume ends a pause that was created with the same tags', async () => {
   createInvoices();
-const tags = ['--tag', 'role=web', '--tag', 'dc=eu'];
+  const tags = ['--tag', 'role=web', '--tag', 'dc=eu'];
   expect((await api.cli(['pause', ...tags, '--until', '06:00'])).exitCode).toBe(0);
   expect((await api.cli(['resume', '--tag', 'role=web'])).exitCode).toBe(2);
   expect((await api.cli(['resume', ...tags])).exitCode).toBe(0);
@@ -135,7 +136,7 @@ it.each<[readonly string[]]>([[[]], [['--owner', 'billing']], [['--jobs', 'bill'
   'carillon resume ends a pause of a caller who is limited to some jobs, with the options %j',
   async (options) => {
     createInvoices();
-const body = JSON.stringify({ name: 'ann', role: 'operator', jobs: 'billing-' });
+    const body = JSON.stringify({ name: 'ann', role: 'operator', jobs: 'billing-' });
     const { token } = JSON.parse(textOf(api.harness.send('POST', '/v1/tokens', { body })));
     api.harness.asksForTokens = true;
     const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
@@ -150,8 +151,8 @@ it.each([
   ['of which only one matches the options', ['--jobs', 'bill'], ['billing-', 'shop-']],
 ])('carillon resume ends a pause of a person with roles for two name prefixes, %s', async (_, options, prefixes) => {
   createInvoices();
-const { harness } = api;
-const headers = personWithRoles(harness, ...prefixes.map((prefix) => ['operator', prefix] as const));
+  const { harness } = api;
+  const headers = personWithRoles(harness, ...prefixes.map((prefix) => ['operator', prefix] as const));
   api.intercept = ({ request }) => {
     Object.assign(request.headers, headers);
     return false;
