@@ -229,6 +229,24 @@ describe('dialogs and forms', needsBrowser, () => {
     }
   });
 
+  it('offer the rerun of a missed run when its node is back, and say if all runs have succeeded', async () => {
+    await ask('POST', '/v1/members/a2/cordon');
+    await site.use(async (cluster) => {
+      cluster.script = () => ({});
+      await cluster.apply({ ...manual, name: 'needs-a2', owner: 'Ops', schedule: '6 0 * * *', tags: { node: 'a2' } });
+      await cluster.runTo(7 * MINUTE_MS);
+    });
+    const row = page.getByRole('main').getByRole('listitem').filter({ hasText: 'needs-a2' });
+    await site.go(page, 'problems?owner=Ops');
+    await row.getByRole('link', { name: 'View nodes' }).waitFor();
+    await ask('DELETE', '/v1/members/a2/cordon');
+    await site.go(page, 'problems?owner=Ops');
+    await row.getByRole('button', { name: /^Rerun/ }).waitFor();
+
+    await site.go(page, 'runs?job=extract&owner=');
+    await page.getByText('No run has failed or was missed').waitFor();
+  });
+
   it.each([
     ['Failures', 'Retry interval', '30s', /retries/i],
     ['Limits', 'Pool', 'nowhere', /pool/i],

@@ -238,15 +238,22 @@ describe('the web UI', needsBrowser, () => {
 
   it('starts a job only once while the key r is held', async () => {
     const { page, complaints } = await openPage(browser, node.url);
+    const body = JSON.stringify({ name: 'held-key', schedule: '@manually', executor: 'shell' });
+    await node.request({ method: 'POST', path: '/v1/jobs', body });
     const runs: string[] = [];
-    page.on('request', (request) => void (request.url().endsWith('/palette-job/run') && runs.push(request.method())));
-    await page.goto('/ui/jobs/palette-job');
-    await page.getByRole('heading', { level: 1, name: 'palette-job' }).waitFor();
+    page.on(
+      'request',
+      (request) => void runs.push(...(/held-key\/(obstacles|run)$/.exec(request.url())?.slice(1) ?? [])),
+    );
+    await page.goto('/ui/jobs/held-key');
+    await page.getByRole('button', { name: 'Run now' }).waitFor();
+    const started = page.waitForResponse('**/held-key/run');
     for (const _ of [1, 2, 3]) await page.keyboard.down('r');
     await page.keyboard.up('r');
+    await started;
     // The browser reports requests in the order in which they are sent.
     await page.evaluate('fetch("/health").then(({ status }) => status)');
-    expect(runs).toEqual(['POST']);
+    expect(runs).toEqual(['obstacles', 'run']);
     expect(complaints).toEqual([]);
     await page.close();
   });

@@ -9,7 +9,7 @@ import { scheduleWords, specWords } from '../../../../src/web/format/schedule.ts
 import { nextMorning, timeOfDay } from '../../../../src/web/format/time-of-day.ts';
 import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts';
 import { fateOf, scheduledDuringBackfill, waitingSentence } from '../../../../src/web/format/waiting.ts';
-import { ownZone, zoneLabel } from '../../../../src/web/format/zone.ts';
+import { asWritten, ownZone, zoneLabel } from '../../../../src/web/format/zone.ts';
 import { currentAddressOf } from '../../../../src/web/layout/old-links.ts';
 import { type Cause, effectOf, othersOf, stateOfCause, titleOf } from '../../../../src/web/pages/problems/words.ts';
 
@@ -417,4 +417,10 @@ it.each([
   ['0 0 9 15,LB * *', null],
 ])('the days of %s are described as %j', (spec, words) => {
   expect(specWords(spec)).toBe(words);
+});
+
+it("shows a job's time with the offset that the server has written, whatever rules the browser has", () => {
+  const options = { day: 'numeric', hour: 'numeric', hourCycle: 'h23' } as const;
+  for (const offset of ['+05:00', '-08:00', 'Z'])
+    expect(asWritten(`2027-12-29T02:00:00${offset}`, options)).toMatch(/^29\D+0?2\D*$/);
 });
