@@ -110,8 +110,10 @@ describe('dialogs and forms', needsBrowser, () => {
       await cluster.must('run twice --detach --yes');
       await cluster.runFor(1_000);
     });
-    await site.go(page, 'jobs/twice');
-    await page.getByRole('button', { name: /^Run (?:now|again)/ }).click();
+    // The page of the job would follow its output, and the simulation would then let the run end.
+    await site.go(page, 'jobs');
+    await page.locator('tr[data-job="twice"]').hover();
+    await page.locator('tr[data-job="twice"]').getByRole('button', { name: /^Run / }).click();
     await inDialog('both will run at the same time');
     await site.use((cluster) => cluster.runFor(1_000));
     expect(await count()).toBe(1);
@@ -233,7 +235,8 @@ describe('dialogs and forms', needsBrowser, () => {
     await ask('POST', '/v1/members/a2/cordon');
     await site.use(async (cluster) => {
       cluster.script = () => ({});
-      await cluster.apply({ ...manual, name: 'needs-a2', owner: 'Ops', schedule: '6 0 * * *', tags: { node: 'a2' } });
+      const timing = { schedule: '6 0 * * *', catchup: { window: '10s' } };
+      await cluster.apply({ ...manual, ...timing, name: 'needs-a2', owner: 'Ops', tags: { node: 'a2' } });
       await cluster.runTo(7 * MINUTE_MS);
     });
     const row = page.getByRole('main').getByRole('listitem').filter({ hasText: 'needs-a2' });

@@ -6,7 +6,7 @@ interface Agenda {
   readonly entries: readonly {
     readonly state: string;
     readonly count: number;
-    readonly jobs: readonly { readonly key?: string; readonly trigger?: string; readonly scheduled_at?: string }[];
+    readonly jobs: readonly { readonly key?: string; readonly started_by?: { readonly how: string } }[];
   }[];
 }
 
@@ -80,9 +80,9 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
       `/v1/agenda?from=${timeText(0)}&to=${timeText(1_400 * MINUTE_MS)}`,
     );
     const origins = entries.flatMap(({ state, jobs }) =>
-      state === 'failed' ? [] : jobs.flatMap((job) => job.trigger ?? []),
+      state === 'failed' ? [] : jobs.flatMap((job) => job.started_by?.how ?? []),
     );
-    expect(origins.sort()).toEqual(['backfill', 'backfill', 'backfill', 'manual']);
+    expect(origins.sort()).toEqual(['backfill', 'backfill', 'backfill', 'request']);
   });
 
   it('warns of a second run beside an active one, and names the removal of its node', async () => {

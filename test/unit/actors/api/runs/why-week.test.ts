@@ -194,7 +194,7 @@ const questions: readonly (readonly [job: string, at: string, answer: string])[]
   ['publish', '2027-03-24 01:10', 'Succeeded on n0 after 1 min'],
   ['publish', '2027-03-25 01:11', "Didn't run: load failed at 01:10, and the job only runs after a success"],
   ['import', '2027-03-25 04:00', 'Succeeded on n0 at attempt 2'],
-  ['scan', '2027-03-25 20:00', 'Lost: n2 stopped responding during the run'],
+  ['scan', '2027-03-25 20:00', 'Lost: n2 stopped responding during the run. n2 was removed from the cluster'],
   ['index', '2027-03-26 10:00', 'Stopped after 31 min, because the next run replaced it'],
   [
     'index',

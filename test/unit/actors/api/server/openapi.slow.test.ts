@@ -789,6 +789,7 @@ const changeCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/merge', body: '{"base":1,"edited":{}}', code: 'job_invalid' },
   { ask: 'POST /v1/jobs/none/merge', body: '{"base":{},"edited":{}}', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/changes/0/restore', given: toggled },
+  { ask: 'GET /v1/jobs/none/changes/0/restore', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/changes/77/restore', code: 'change_not_found' },
   { ask: 'POST /v1/deletion-plans', body: '{"names":["ended"]}' },
   { ask: 'POST /v1/deletion-plans', body: '{}', code: 'job_invalid' },
