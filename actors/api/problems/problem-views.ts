@@ -202,8 +202,9 @@ function nextOf(state: StateReads, name: JobName): string | undefined {
 export const acknowledgementJson = (one: Acknowledgement | undefined) =>
   one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
 
-function lacksNode({ state, cluster }: Situation, name: JobName): boolean {
-  const job = state.job(name);
+/** Only a missed run can be repeated when its node is back, so other jobs aren't examined. */
+function lacksNode({ state, cluster }: Situation, lead: AffectedJob): boolean {
+  const job = stateOf(lead) === 'missed' ? state.job(lead.job) : undefined;
   return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
 }
 
@@ -252,7 +253,7 @@ export function causeJson(
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
-    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead.job)) || undefined,
+    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead)) || undefined,
     state: stateOf(lead),
     title: titleOfRemoval(situation.cluster, problem) ?? titleOfProblem(seenWith(problem, jobs), times),
     since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),
