@@ -17,6 +17,8 @@ describe('dialogs and forms', needsBrowser, () => {
     [browser] = await Promise.all([openBrowser(), site.start()]);
     site.show(await Cluster.start({ agents: 2 }));
     ({ page } = await site.open(browser));
+    // A form with unsaved input asks before the next test leaves it.
+    page.on('dialog', (question) => void question.accept());
   });
   afterAll(async () => {
     await browser.close();
@@ -134,7 +136,6 @@ describe('dialogs and forms', needsBrowser, () => {
     await yamlIn(page).press('Control+End');
     await page.keyboard.insertText('\n# ask Ann first');
     await page.getByText("Comments aren't saved").waitFor();
-    page.once('dialog', (question) => void question.accept());
   });
 
   it('ask before a planned run is cancelled', async () => {
@@ -263,6 +264,5 @@ describe('dialogs and forms', needsBrowser, () => {
     await field.and(page.locator('[aria-invalid="true"]')).waitFor();
     expect(await page.locator('.field', { has: field }).textContent()).toMatch(reason);
     await takePicture(page, `refusal-${section}`);
-    page.once('dialog', (question) => void question.accept());
   });
 });
