@@ -120,7 +120,10 @@ const cause = objectOf({
   id: { ...text, description: 'The ID of the problem, for `GET /v1/problems/{problem}`.' },
   kind,
   code: { ...oneOf(causeCodes), description: 'The cause. Later releases may add codes.' },
-  lacks_node: optional({ ...flag, description: 'For runs missed with `no_node`: set if the job of `latest` still has none.' }),
+  lacks_node: optional({
+    ...flag,
+    description: 'For runs missed with `no_node`: set if the job of `latest` still has none.',
+  }),
   is_node_down: optional({ ...flag, description: 'True while the node that the problem is about is down.' }),
   down_with: downWith,
   state: oneOf(problemStates),

@@ -7,7 +7,7 @@ import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, Run, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -35,8 +35,11 @@ export interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> 
  * Returns the nodes on which the latest run of a job has not succeeded. Returns an empty list for earlier runs, and for
  * jobs that run on a single node.
  */
-export function failedNodesOf(services: Reads, name: JobName, runStamp: Stamp): readonly NodeName[] {
-  const job = services.state.job(name);
+export function failedNodesOf(services: Reads, run: Run): readonly NodeName[] {
+  const { job: name, runStamp, result, reason, series } = run;
+  // The search reads all stored attempts.
+  const isComplete = result === 'succeeded' && reason === undefined && series === undefined;
+  const job = result === null || isComplete ? undefined : services.state.job(name);
   if (job === undefined || selectorFor(job).maxNodes(untaggedRule(services)) === 1) return [];
   const found = findFailedNodes(services, job);
   return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];

@@ -212,7 +212,7 @@ function runJson(
     ...runs.map(recentExecutions(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
   ];
-  const failedNodes = failedNodesOf(services, job, record.runStamp);
+  const failedNodes = failedNodesOf(services, record);
   const ended = record.result === null ? [] : lastAttempts(runs);
   const last = ended.findLast((one) => !hasSucceeded(one)) ?? ended.at(-1);
   return {

@@ -403,7 +403,6 @@ const getMetrics = route('GET /metrics', {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {
-            nodeCounts.refresh({ state, rules, cluster, nowMs, after });
             jobIndex((jobs) => {
               const counts = jobs.endCounts(limits.jobsInMetrics);
               // Each series costs Prometheus memory long after its job is gone, so ephemeral jobs are only counted.
@@ -425,7 +424,9 @@ const getMetrics = route('GET /metrics', {
               const owners = [...names]
                 .map((name) => [name, jobOwner(name) ?? ''] as const)
                 .filter(([, owner]) => owner !== '');
-              runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) =>
+              runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) => {
+                // Counting a large fleet would otherwise take turns with this response.
+                nodeCounts.refresh({ state, rules, cluster, nowMs, after });
                 answer({
                   ...noJobFacts,
                   totals,
@@ -437,8 +438,8 @@ const getMetrics = route('GET /metrics', {
                   succeeded,
                   owners,
                   ...facts,
-                }),
-              );
+                });
+              });
             });
           }
         }),

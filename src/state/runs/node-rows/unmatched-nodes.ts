@@ -13,13 +13,13 @@ import { dropRows, reviewRows, troubleOnNodes } from '../../problems/spreading-f
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { purposeOf, wholeOf } from '../launch/purposes.ts';
-import { isFailing } from '../node-rows/spread.ts';
 import { afterFailure } from '../results/job-health.ts';
-import { placingJobOf } from './each-node.ts';
-import { unrepeatedOf } from './record-of-run.ts';
-import { forgetNodes } from './settle-work.ts';
-import { addUnrepeated } from './unrepeated-ledger.ts';
-import { findUnrepeated, unrepeatedRuns } from './unrepeated-reads.ts';
+import { placingJobOf } from '../unrepeated/each-node.ts';
+import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
+import { forgetNodes } from '../unrepeated/settle-work.ts';
+import { addUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { isFailing } from './spread.ts';
 
 /**
  * Called after each command. A node that a job no longer selects can't do what it owes, so it counts for nothing
