@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../simulation/actions/harness/cluster.ts';
 import { MINUTE_MS, timeText } from '../simulation/actions/harness/starts.ts';
 import { needsBrowser, openBrowser } from './support/browser.ts';
-import { open } from './support/job-form.ts';
+import { open, select, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 import { SimulatedSite } from './support/simulated-site.ts';
 
@@ -17,6 +17,8 @@ describe('dialogs and forms', needsBrowser, () => {
     [browser] = await Promise.all([openBrowser(), site.start()]);
     site.show(await Cluster.start({ agents: 2 }));
     ({ page } = await site.open(browser));
+    // A form with unsaved input asks before the next test leaves it.
+    page.on('dialog', (question) => void question.accept());
   });
   afterAll(async () => {
     await browser.close();
@@ -35,6 +37,105 @@ describe('dialogs and forms', needsBrowser, () => {
     await apply({ ...manual, name: 'only-there', tags: { node: 'a2' } });
     await page.getByRole('menuitem', { name: 'Drain…' }).click();
     await inDialog('only-there');
+  });
+
+  it("show what a node's new list would do, and keep the list of another tab", async () => {
+    const listOf = async () => JSON.stringify(await ask('GET', '/v1/nodes'));
+    await site.go(page, 'nodes/a2');
+    await click('Change…');
+    await page.getByLabel('Accepted jobs').selectOption('some');
+    const prefixes = page.getByLabel(/^Beginnings of names/);
+    await prefixes.fill('data-*');
+    await inDialog('write the beginning without a star');
+    expect(await page.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true);
+    await prefixes.fill('data- etl-');
+    await inDialog('a2 will accept only jobs that begin with data- or etl- from');
+    await takePicture(page, 'allow-list');
+    expect(await listOf()).not.toContain('etl-');
+    await click('Save');
+    await page.locator('.node-vitals').getByText('only jobs that begin with data- or etl-').waitFor();
+
+    await click('Change…');
+    await page.getByLabel('Accepted jobs').selectOption('all');
+    await inDialog('a2 will accept all jobs');
+    await ask('PUT', '/v1/members/a2/allow', { prefixes: ['shop-'] });
+    await click('Save');
+    await inDialog('This list was changed in the meantime');
+    expect(await listOf()).toContain('"prefixes":["shop-"]');
+  });
+
+  it('announce the parameters that each step of a chain gets, and the run then follows these steps', async () => {
+    const step = { command: 'work', tags: { node: 'a1' } };
+    const table = { name: 'table', default: 'all', choices: ['all', 'users'] };
+    await apply([
+      { ...manual, name: 'extract', params: { table: 'all', mode: 'quick' } },
+      { ...step, name: 'load', after: { jobs: ['extract'] }, params: [table, { name: 'mode', default: 'safe' }] },
+      { ...step, name: 'tell', after: { jobs: ['load'] } },
+    ]);
+    const announced = () =>
+      page.getByRole('list', { name: 'Jobs that follow' }).getByRole('listitem').allTextContents();
+    await site.go(page, 'jobs/extract?with=');
+    await page.getByRole('textbox', { name: 'table' }).fill('orders');
+    await expect
+      .poll(announced)
+      .toEqual([expect.stringMatching(/^load will be blocked: the parameter table must be one of all, users/)]);
+    await page.getByRole('textbox', { name: 'table' }).fill('users');
+    await expect.poll(announced).toEqual(['Then load runs table=usersmode=safe', 'Then tell runs ']);
+    await takePicture(page, 'run-with-chain');
+    await site.use(async (cluster) => {
+      cluster.script = ({ job }) => ({ fails: job === 'tell' });
+    });
+    await click('Run');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    const starts = await site.use(async (cluster) => {
+      await cluster.runFor(5_000);
+      cluster.script = () => ({});
+      return cluster.starts;
+    });
+    expect(starts.map(({ job, params }) => [job, params])).toEqual([
+      ['extract', { table: 'users', mode: 'quick' }],
+      ['load', { table: 'users', mode: 'safe' }],
+      ['tell', {}],
+    ]);
+    await site.go(page, `jobs/extract/runs/${starts[0]?.id}`);
+    await page.getByText('tell failed').waitFor();
+    await page.getByRole('list', { name: 'Later steps' }).getByText('table=users').waitFor();
+    await takePicture(page, 'run-chain');
+    await ask('DELETE', '/v1/jobs/tell');
+  });
+
+  it('ask before a second run starts beside an active one', async () => {
+    const count = () => site.use(async ({ starts }) => starts.filter(({ job }) => job === 'twice').length);
+    await site.use(async (cluster) => {
+      cluster.script = () => ({ runMs: 20_000 });
+      await cluster.apply({ ...manual, name: 'twice', concurrency: 'allow' });
+      await cluster.must('run twice --detach --yes');
+      await cluster.runFor(1_000);
+    });
+    // The page of the job would follow its output, and the simulation would then let the run end.
+    await site.go(page, 'jobs');
+    await page.locator('tr[data-job="twice"]').hover();
+    await page.locator('tr[data-job="twice"]').getByRole('button', { name: /^Run / }).click();
+    await inDialog('both will run at the same time');
+    await site.use((cluster) => cluster.runFor(1_000));
+    expect(await count()).toBe(1);
+  });
+
+  it('say that a node is cordoned', async () => {
+    await ask('POST', '/v1/members/a2/cordon');
+    await site.go(page, 'nodes/a2');
+    await page.getByRole('heading', { level: 1 }).getByText('Cordoned').waitFor();
+    await ask('DELETE', '/v1/members/a2/cordon');
+  });
+
+  it("say that comments in YAML aren't saved, and find the manual without a page", async () => {
+    await site.go(page, 'docs');
+    await page.waitForURL('**/ui/docs/README');
+    await site.go(page, 'jobs/twice/edit');
+    await select(page, 'YAML');
+    await yamlIn(page).press('Control+End');
+    await page.keyboard.insertText('\n# ask Ann first');
+    await page.getByText("Comments aren't saved").waitFor();
   });
 
   it('ask before a planned run is cancelled', async () => {
@@ -75,7 +176,7 @@ describe('dialogs and forms', needsBrowser, () => {
     await ask('PUT', '/v1/webhooks/chat', { url: 'http://chat.invalid/hook' });
     await site.go(page, 'settings#alerts');
     await click('More for chat');
-    await apply({ ...manual, name: 'talks', notify: { to: ['chat'] } });
+    await apply({ ...manual, name: 'talks', notify: { to: ['webhook:chat'] } });
     await page.getByRole('menuitem', { name: 'Delete…' }).click();
     await inDialog('talks');
   });
@@ -103,7 +204,7 @@ describe('dialogs and forms', needsBrowser, () => {
     await click('More for berlin');
     await page.getByRole('menuitem', { name: /^Backfill/ }).click();
     await inDialog('Europe/Berlin');
-    expect(await page.getByRole('dialog').innerText()).toMatch(/ 0?2:00/);
+    expect(await page.getByRole('dialog').textContent()).toMatch(/\D0?2:00/);
     await takePicture(page, 'backfill-zone');
   });
 
@@ -131,6 +232,25 @@ describe('dialogs and forms', needsBrowser, () => {
     }
   });
 
+  it('offer the rerun of a missed run when its node is back, and say if all runs have succeeded', async () => {
+    await ask('POST', '/v1/members/a2/cordon');
+    await site.use(async (cluster) => {
+      cluster.script = () => ({});
+      const timing = { schedule: '6 0 * * *', catchup: { window: '10s' } };
+      await cluster.apply({ ...manual, ...timing, name: 'needs-a2', owner: 'Ops', tags: { node: 'a2' } });
+      await cluster.runTo(7 * MINUTE_MS);
+    });
+    const row = page.getByRole('main').getByRole('listitem').filter({ hasText: 'needs-a2' });
+    await site.go(page, 'problems?owner=Ops');
+    await row.getByRole('link', { name: 'View nodes' }).waitFor();
+    await ask('DELETE', '/v1/members/a2/cordon');
+    await site.go(page, 'problems?owner=Ops');
+    await row.getByRole('button', { name: /^Rerun/ }).waitFor();
+
+    await site.go(page, 'runs?job=extract&owner=');
+    await page.getByText('No run has failed or was missed').waitFor();
+  });
+
   it.each([
     ['Failures', 'Retry interval', '30s', /retries/i],
     ['Limits', 'Pool', 'nowhere', /pool/i],
@@ -142,8 +262,7 @@ describe('dialogs and forms', needsBrowser, () => {
     await field.fill(value);
     await click('Save changes');
     await field.and(page.locator('[aria-invalid="true"]')).waitFor();
-    expect(await page.locator('.field', { has: field }).innerText()).toMatch(reason);
+    expect(await page.locator('.field', { has: field }).textContent()).toMatch(reason);
     await takePicture(page, `refusal-${section}`);
-    page.once('dialog', (question) => void question.accept());
   });
 });

@@ -1,4 +1,3 @@
-import { oncePerObject } from '../../../src/common/caches.ts';
 import { type JobName, nodeName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
@@ -203,11 +202,10 @@ function nextOf(state: StateReads, name: JobName): string | undefined {
 export const acknowledgementJson = (one: Acknowledgement | undefined) =>
   one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
 
-const liveTagsIn = oncePerObject(({ cluster }: Situation) => liveTagsOf(cluster.regionMembers()));
-
-function lacksNode(situation: Situation, name: JobName): boolean {
-  const job = situation.state.job(name);
-  return job !== undefined && noNodeReason(job, liveTagsIn(situation)) !== null;
+/** Only a missed run can be repeated when its node is back, so other jobs aren't examined. */
+function lacksNode({ state, cluster }: Situation, lead: AffectedJob): boolean {
+  const job = stateOf(lead) === 'missed' ? state.job(lead.job) : undefined;
+  return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
 }
 
 /** To the servers, a node that somebody removes during a run looks like one that goes down. */
@@ -255,7 +253,7 @@ export function causeJson(
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
-    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead.job)) || undefined,
+    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead)) || undefined,
     state: stateOf(lead),
     title: titleOfRemoval(situation.cluster, problem) ?? titleOfProblem(seenWith(problem, jobs), times),
     since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),
