@@ -1,4 +1,4 @@
-import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
+import type { NodeName, Stamp } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
@@ -7,7 +7,7 @@ import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';

@@ -403,6 +403,7 @@ const getMetrics = route('GET /metrics', {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {
+            nodeCounts.refresh({ state, rules, cluster, nowMs, after });
             jobIndex((jobs) => {
               const counts = jobs.endCounts(limits.jobsInMetrics);
               // Each series costs Prometheus memory long after its job is gone, so ephemeral jobs are only counted.
@@ -424,9 +425,7 @@ const getMetrics = route('GET /metrics', {
               const owners = [...names]
                 .map((name) => [name, jobOwner(name) ?? ''] as const)
                 .filter(([, owner]) => owner !== '');
-              runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) => {
-                // Counting a large fleet would otherwise take turns with this response.
-                nodeCounts.refresh({ state, rules, cluster, nowMs, after });
+              runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) =>
                 answer({
                   ...noJobFacts,
                   totals,
@@ -438,8 +437,8 @@ const getMetrics = route('GET /metrics', {
                   succeeded,
                   owners,
                   ...facts,
-                });
-              });
+                }),
+              );
             });
           }
         }),

@@ -35,7 +35,7 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { plansOfJob } from '../runs/planned/plan-keys.ts';
+import { encodedPlansOf } from '../runs/planned/plan-lists.ts';
 import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
@@ -691,7 +691,7 @@ function* planFrames(
   job: JobName,
   isPrevious: boolean,
 ): Generator<Uint8Array> {
-  for (const bytes of snapshot.encoded('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+  for (const bytes of encodedPlansOf(snapshot, job)) {
     if (!isPrevious && isBareRunOf(job, bytes)) {
       yield writer.frame(frameKinds.run, [bytes]);
       continue;

@@ -1,6 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import type { StoredTables } from '../../machine/stored-tables.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, firstKeys, hasJob, readPlan } from './find-plan.ts';
@@ -232,6 +233,10 @@ export function* jobsWithPlans(state: Reads): Generator<JobName> {
       if (run !== undefined) yield run.job;
     }
 }
+
+/** Yields the records of the planned runs of a job that aren't among its other runs. */
+export const encodedPlansOf = (snapshot: StoredTables, job: JobName): Iterable<Uint8Array> =>
+  snapshot.encoded('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''));
 
 /** Yields how many runs of deleted jobs wait for an undo, by their IDs. An ID can occur many times, and other jobs have 0. */
 export function* countOrphans(state: Reads): Generator<readonly [jobId: string, runs: number]> {
