@@ -234,8 +234,8 @@ export function* jobsWithPlans(state: Reads): Generator<JobName> {
     }
 }
 
-/** Yields the encoded planned runs of a job that aren't among its other runs. They may have a former name of the job. */
-export const savedPlansOf = (snapshot: StoredTables, job: JobName): Iterable<Uint8Array> =>
+/** Yields the records of the planned runs of a job that aren't among its other runs. */
+export const encodedPlansOf = (snapshot: StoredTables, job: JobName): Iterable<Uint8Array> =>
   snapshot.encoded('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''));
 
 /** Yields how many runs of deleted jobs wait for an undo, by their IDs. An ID can occur many times, and other jobs have 0. */
