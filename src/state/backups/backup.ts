@@ -684,7 +684,7 @@ function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
   writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
 
-/** A job can have a million planned runs, so most of them are copied without being decoded. */
+/** The planned runs of a job that aren't among its other runs. There can be a million, so most are copied undecoded. */
 function* planFrames(
   snapshot: StoredTables,
   writer: FrameWriter,
