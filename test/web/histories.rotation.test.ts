@@ -166,6 +166,9 @@ function announcedRuns(label: string, question: string | null): number | null {
   if (/^(?:Stop|Resume|Retry)|node/.test(label)) return null;
   if (question === null) return 1;
   if (/Start now\s\d/.test(question)) return numberIn(question, /Start now\s(\d+)/);
+  const chosen = /^Start (\d+) runs?\?/.exec(question)?.[1];
+  const closed = /(?:(\d+) jobs are|is) outside (?:its|their) hours/.exec(question);
+  if (chosen !== undefined && closed !== null) return Number(chosen) - Number(closed[1] ?? 1);
   if (/waits? (?:at least )?until|Outside the allowed hours/i.test(question)) return 0;
   return Number(/(?:Start|Backfill) (\d+) runs?/.exec(question)?.[1] ?? 1);
 }
