@@ -35,7 +35,6 @@ const attempt = '/v1/jobs/work/executions/<execution>';
 export const reads: readonly Probe[] = [
   'GET /health',
   'GET /health/ready',
-  'GET /metrics',
   'GET /debug/vars',
   'GET /v1',
   'GET /v1/',
@@ -113,6 +112,8 @@ export const reads: readonly Probe[] = [
   'GET /v1/attention?limit=5',
   'GET /v1/problems?_end=5&fold',
   'GET /v1/problems/<problem>',
+  // The first reader of the open problems fills a cache that all of them share.
+  'GET /metrics',
   'GET /v1/resolved-problems',
   'GET /v1/forecast',
   'GET /v1/forecast/load',

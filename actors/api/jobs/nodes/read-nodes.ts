@@ -36,7 +36,7 @@ export interface NodeSources extends VerdictSources {
 }
 
 /** Number of nodes that are judged in one slice. */
-const NODES_PER_SLICE = 1_000;
+const NODES_PER_SLICE = 500;
 
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
 export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<readonly JobNode[]> {
