@@ -1,8 +1,8 @@
 import { type ReactNode, useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
-import { attentionRows } from '../../api/server-limits.ts';
 import { allows } from '../../api/offers.ts';
+import { attentionRows } from '../../api/server-limits.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';

@@ -107,9 +107,11 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
   // Without a stored run, as after an import, the page starts the jobs itself.
   const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
   const hasOnlyOthers = work.total > 0 && work.repeatable === 0;
+  // The failed runs are stored, but none is listed, so somebody has dismissed them.
+  const isDismissed = work.isCounted !== true && work.total === 0 && Boolean(latest.execution);
   const mayRerun = useAllows(count === 1 ? latest.job : undefined, 'rerun');
   if (count === 1 && mayRerun === undefined) return null;
-  if (mayRerun === false || hasOnlyOthers)
+  if (mayRerun === false || hasOnlyOthers || isDismissed)
     return (
       <Link className="button" href={whyPath(latest.job, latest.scheduled_at)}>
         Why?
