@@ -1,4 +1,4 @@
-import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
+import type { NodeName, Stamp } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
@@ -35,8 +35,11 @@ export interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> 
  * Returns the nodes on which the latest run of a job has not succeeded. Returns an empty list for earlier runs, and for
  * jobs that run on a single node.
  */
-export function failedNodesOf(services: Reads, name: JobName, runStamp: Stamp): readonly NodeName[] {
-  const job = services.state.job(name);
+export function failedNodesOf(services: Reads, run: Run): readonly NodeName[] {
+  const { job: name, runStamp, result, reason, series } = run;
+  // The search reads all stored attempts.
+  const isComplete = result === 'succeeded' && reason === undefined && series === undefined;
+  const job = result === null || isComplete ? undefined : services.state.job(name);
   if (job === undefined || selectorFor(job).maxNodes(untaggedRule(services)) === 1) return [];
   const found = findFailedNodes(services, job);
   return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];

@@ -5,6 +5,7 @@ import {
   DecodeError,
   decodePlain,
   encodePlain,
+  encodeStored,
   FieldReader,
   type Plain,
   plainStringMap,
@@ -34,11 +35,11 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { savedPlansOf } from '../runs/planned/plan-lists.ts';
+import { encodedPlansOf } from '../runs/planned/plan-lists.ts';
 import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
-import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
+import { decodeRun, encodeRun, executionCodec, isBareRunOf } from '../runs/storage/run-codec.ts';
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { ImportSource } from './command-fields.ts';
@@ -118,7 +119,7 @@ export class FrameWriter {
   }
 
   frame(kind: number, fields: readonly Plain[]): Uint8Array {
-    return this.copy({ kind, body: encodePlain(fields) });
+    return this.copy({ kind, body: encodeStored(fields) });
   }
 
   /** Copies a frame from another backup. */
@@ -138,8 +139,9 @@ export class FrameWriter {
 }
 
 function frameBytes(kind: number, body: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(HEAD_BYTES + body.length);
-  new DataView(bytes.buffer).setUint32(0, body.length + 1);
+  // A backup has millions of frames, so they share the buffers of Node.js.
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length);
+  bytes.writeUInt32BE(body.length + 1);
   bytes[4] = kind;
   bytes.set(body, HEAD_BYTES);
   return bytes;
@@ -476,8 +478,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     );
     if (hasActivity(header)) yield* changeFrames(snapshot, writer, stored.name);
     yield* historyFrames(snapshot, writer, stored, isPrevious);
-    for (const run of savedPlansOf(snapshot, stored.name))
-      yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+    yield* planFrames(snapshot, writer, stored.name, isPrevious);
     for (const work of workOf(snapshot, stored, origin.createdAtMs))
       yield writer.frame(
         frameKinds.work,
@@ -682,6 +683,23 @@ function attachmentsIn(snapshot: StoredTables): (job: JobName) => JobAttachments
 
 const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
   writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
+
+/** The planned runs of a job that aren't among its other runs. There can be a million, so most are copied undecoded. */
+function* planFrames(
+  snapshot: StoredTables,
+  writer: FrameWriter,
+  job: JobName,
+  isPrevious: boolean,
+): Generator<Uint8Array> {
+  for (const bytes of encodedPlansOf(snapshot, job)) {
+    if (!isPrevious && isBareRunOf(job, bytes)) {
+      yield writer.frame(frameKinds.run, [bytes]);
+      continue;
+    }
+    const run = { ...decodeRun(bytes), job };
+    yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+  }
+}
 
 /** Each execution has its own frame, because outputs can be long. */
 function* historyFrames(

@@ -51,6 +51,7 @@ import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
+import { anchorAfterEdit } from '../schedules/anchors.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
 import { noteEnabled } from './applied-jobs.ts';
 import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';
@@ -96,6 +97,12 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
   const before = stored?.lastDisabled ?? null;
   if (disabled === (stored?.disabled ?? false)) return before;
   return disabled ? { fromMs: nowMs, untilMs: wallMs(0) } : { fromMs: before?.fromMs ?? wallMs(0), untilMs: nowMs };
+}
+
+/** If the skipped time has passed while the job was disabled, nobody means to skip the next one too. */
+function keepsSkip(ledger: Ledger, { skipsNext, disabled, next }: JobRecord, nowMs: WallMs): boolean {
+  if (isUpgradingFrom013(ledger)) return skipsNext;
+  return skipsNext && !(disabled && wallMsOfInstant(next) <= nowMs);
 }
 
 /** Past work can't be judged by other parents or other nodes. */
@@ -146,7 +153,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored !== undefined && !keepsParents) keepRemainingResults(ledger, stored, submitted);
   // Failures from before the limit was set must not pause the job at once.
   const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
-  const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
+  const computed = Object.assign(countersOf(stored), merged, timingFields(ledger, command, index, stored), {
     executionsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
     failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
@@ -282,7 +289,7 @@ function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
  * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
+function timingFields(ledger: Ledger, command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
   const job = command.job;
   const textChanged = job.schedule !== (stored?.schedule ?? '');
   const timingChanged =
@@ -305,9 +312,9 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
-    anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    anchorMs: awaitsEnd ? openAnchorMs : anchorAfterEdit(ledger, stored, job, command.nowMs),
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
-    skipsNext: stored?.skipsNext === true && job.parentJob === '',
+    skipsNext: stored !== undefined && keepsSkip(ledger, stored, command.nowMs) && job.parentJob === '',
     next: awaitsEnd
       ? ZERO_INSTANT
       : recompute
@@ -463,6 +470,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     lastDisabled: disabledPeriod(stored, command.disabled, command.nowMs),
     lastDecision: decisionAfterEdit(stored, command.nowMs),
     quarantine: enabled ? null : stored.quarantine,
+    skipsNext: keepsSkip(ledger, stored, command.nowMs),
     ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.
     scheduleRevision: enabled ? index : stored.scheduleRevision,
