@@ -1,5 +1,6 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { mapInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import type { WallMs } from '../../../src/common/units.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import {
   count,
@@ -230,9 +231,9 @@ export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly
   state.list('rerunSteps', stepsPrefix(rerun));
 
 export const stepChoice = {
-  ...oneOf(['all', 'notable', 'none']),
+  ...oneOf(['all', 'notable', 'with_children', 'none']),
   default: 'all',
-  description: `Which steps to list. \`notable\`: the first ${rerunLimits.notableSteps} that are running, have failed or were cancelled.`,
+  description: `Which steps to list. \`notable\`: the first ${rerunLimits.notableSteps} that are running, have failed or were cancelled. \`with_children\`: those of jobs that other jobs run after.`,
 } as const;
 
 /** Reading or formatting this many steps takes a few milliseconds. */
@@ -240,7 +241,7 @@ const STEPS_PER_SLICE = 200;
 
 /** Returns the steps that a client has asked for. `visible`: all that it may see, if some are hidden from it. */
 export function* chosenSteps(
-  state: Pick<StateReads, 'scan'>,
+  state: Pick<StateReads, 'scan' | 'job'>,
   rerun: Rerun,
   choice: ValueOf<typeof stepChoice>,
   visible?: readonly RerunStep[],
@@ -249,9 +250,11 @@ export function* chosenSteps(
   const isActive = isRerunActive(rerun);
   const isNotable = (one: RerunStep): boolean => one.state !== 'succeeded' && !(isActive && one.state === 'waiting');
   const notable = isActive ? rerun.running + rerun.failed + rerun.cancelled : rerun.total - rerun.succeeded;
-  const wanted = { all: rerun.total, notable: Math.min(rerunLimits.notableSteps, notable), none: 0 }[choice];
-  if (wanted === 0) return [];
-  const isChosen = (one: RerunStep): boolean => choice === 'all' || isNotable(one);
+  const wanted = choice === 'notable' ? Math.min(rerunLimits.notableSteps, notable) : rerun.total;
+  if (choice === 'none' || wanted === 0) return [];
+  const hasChildren = oncePerKey((job: JobName) => Boolean(state.job(job)?.dependentJobs?.length));
+  const isChosen = (one: RerunStep): boolean =>
+    choice === 'all' || (choice === 'notable' ? isNotable(one) : hasChildren(one.planned.job));
   if (visible !== undefined) return visible.filter(isChosen).slice(0, wanted);
   const found: RerunStep[] = [];
   for (const slice of scanInSlices(state, 'rerunSteps', stepsPrefix(rerun), STEPS_PER_SLICE)) {

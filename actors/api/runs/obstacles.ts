@@ -34,6 +34,7 @@ const getObstacles = route('GET /v1/jobs/:job/obstacles', {
         },
         away_nodes: { ...listOf(text), description: 'The nodes of the job that are offline or cordoned.' },
         all_nodes_away: { ...flag, description: 'Whether no other node can run the job, so that a run is refused.' },
+        all_nodes_ready: { ...flag, description: 'Whether the job has a node, and none of its nodes is away.' },
         can_queue: { ...flag, description: 'False if the job is disabled.' },
         notes: { ...listOf(text), description: 'What else to know before the start, such as that another run waits.' },
       }),
@@ -53,6 +54,7 @@ function* readObstacles(sources: Sources, caller: Caller | null, job: JobRecord)
     overlaps: yield* findOverlaps(sources, job),
     away_nodes: away,
     all_nodes_away: away.length > 0 && !hasOthers,
+    all_nodes_ready: away.length === 0 && hasOthers,
     can_queue: !job.disabled,
     notes: notesOnNewRun(sources, caller, job.name),
   };

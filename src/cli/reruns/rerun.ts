@@ -76,7 +76,7 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
       '--at-once <number>',
       `Maximum number of concurrent runs (default: ${rerunLimits.concurrentRerunSteps}; for very many planned runs, what the job's pool or connections allow)`,
     )
-    .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
+    .option('--wait', 'Wait for the rerun and its later steps. The exit code is 5 if a run has failed or was cancelled')
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
   addRepeatOptions(rerun);
   addApiOptions(addSelectorOptions(rerun)).action((argument: string | undefined, options: RerunOptions) => {

@@ -28,11 +28,14 @@ export async function followChains(
     const { job, chain, text } = await readChain(client, run, 'end', host);
     if (options.json) host.output.out(`${text}\n`);
     else reportChain(job, chain, host);
-    if (chain.state !== 'succeeded') failures.push(`${visible(chain.answer)}. To see the cycle: carillon chain ${run}`);
+    if (chain.state !== 'succeeded') failures.push(describeFailedCycle(run, chain));
   }
   const [first] = failures;
   if (first !== undefined) throw new CliError(first, exitCodes.jobFailed);
 }
+
+export const describeFailedCycle = (run: string, { answer }: Chain): string =>
+  `${visible(answer)}. To see the cycle: carillon chain ${run}`;
 
 /** Without `--chain`, says that the end of a run isn't that of its work. */
 export async function nameSteps(client: ApiClient, run: string, host: CliHost): Promise<void> {

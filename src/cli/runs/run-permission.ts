@@ -25,6 +25,7 @@ export interface Permission {
 export interface PermissionOptions extends Permission {
   readonly at?: string;
   readonly failedNodes?: true;
+  readonly chain?: true;
   /** Undefined for all nodes of the job. */
   readonly nodes?: readonly string[] | undefined;
   readonly yes?: true;
@@ -32,7 +33,7 @@ export interface PermissionOptions extends Permission {
 
 type Job = Answer<'GET /v1/jobs/{job}'>;
 
-export const queueHelp = 'Wait if the job is outside its hours, or its node is away';
+export const queueHelp = 'Wait if the job is outside its hours, its node is away, or a rerun of its chain is at work';
 export const anywayHelp =
   'Start even if the job is disabled or outside its hours and, without --queue, beside a run that it must not overlap';
 
@@ -59,10 +60,14 @@ const noObstacles: Obstacles = { opensAt: undefined, overlaps: [], awayNodes: []
 async function readObstacles(client: ApiClient, job: Job, { at, nodes, anyway }: PermissionOptions) {
   const request = { method: 'GET', path: jobPath(job.name, '/obstacles'), about: `job ${visible(job.name)}` } as const;
   const answer = at === undefined ? await client.send(request) : null;
-  if (answer?.status !== 200) return { obstacles: noObstacles, canQueue: false };
+  if (answer?.status !== 200) return { obstacles: noObstacles, canQueue: false, areNodesReady: false };
   const found = objectIn(answer);
   const obstacles = obstaclesOf(found, job.per_node === true, nodes);
-  return { obstacles: anyway ? { ...obstacles, opensAt: undefined } : obstacles, canQueue: found.can_queue };
+  return {
+    obstacles: anyway ? { ...obstacles, opensAt: undefined } : obstacles,
+    canQueue: found.can_queue,
+    areNodesReady: found.all_nodes_ready && nodes === undefined,
+  };
 }
 
 /** A terminal asks, and scripts only get warnings. `isDoubtful`: an earlier warning also needs a confirmation. */
@@ -72,9 +77,9 @@ export async function choosePermission(
   options: PermissionOptions & { readonly isDoubtful: boolean },
   host: CliHost,
 ): Promise<Permission> {
-  const { queue, anyway, failedNodes, yes, isDoubtful } = options;
+  const { queue, anyway, failedNodes, chain, yes, isDoubtful } = options;
   const say = (text: string): void => host.output.error(`${visible(text)}\n`);
-  const { obstacles, canQueue } = await readObstacles(client, job, options);
+  const { obstacles, canQueue, areNodesReady } = await readObstacles(client, job, options);
   const ask = yes ? null : host.terminal.ask;
   const mayQueue = canQueue && !(queue || anyway || failedNodes);
   if (mayQueue && ask !== null && hasObstacles(obstacles)) {
@@ -89,8 +94,12 @@ export async function choosePermission(
   if (closed !== null && failedNodes) say(`The run waits, because ${closed}. With --anyway, it wouldn't wait`);
   if (queue) for (const text of describeWaits(job, obstacles)) say(text);
   if (ask !== null && isDoubtful && !(await answersYes('Run it anyway?', host))) throw notRun();
-  // The server would let the run wait in any case, but the command then also says that it is queued.
-  return awaitsTurn && mayQueue && closed === null && away === null ? { queue: true } : permissionOf(options);
+  // A queued run also waits for missing nodes, which `--chain` alone doesn't ask for.
+  const cycleTakesTurn = chain === true && Boolean(job.dependent_jobs?.length) && areNodesReady;
+  // After an overlap, the server would let the run wait in any case, but the command then also says that it is queued.
+  return (awaitsTurn || cycleTakesTurn) && mayQueue && closed === null && away === null
+    ? { queue: true }
+    : permissionOf(options);
 }
 
 /** With `per_node`, the response to the request names the nodes that are away. */

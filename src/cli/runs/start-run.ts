@@ -69,7 +69,10 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--anyway', anywayHelp)
     .option('--yes', "Don't ask, for example if the job is running, or has a night that is not done")
     .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails')
-    .option('--chain', 'Also wait for the steps that run after it. The exit code is 5 if one of them does not succeed');
+    .option(
+      '--chain',
+      'Take turns with other cycles, and also wait for the later steps. The exit code is 5 if one does not succeed',
+    );
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
   else run.option('-f, --follow', 'Show the output until the job ends. The exit code is 5 if it fails');
   addApiOptions(run).action((name: string, options: RunOptions) => {
@@ -122,6 +125,8 @@ export function checkRunOptions(options: RunOptions): void {
   );
   const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
+  if (chain && (options.command ?? options.env) !== undefined)
+    throw new CliError("--chain can't be combined with --command or --env, because a trial starts no later steps");
   checkPermission(options);
   if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
 }

@@ -161,15 +161,19 @@ async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): 
 
 /** A queued run can wait for days, while the latest run is a later one, or one that was due. */
 async function readHeldLines(client: ApiClient, name: string, explainedAt: string, time: TimeFormat) {
-  const path = `v1/executions?${new URLSearchParams({ state: 'waiting', job: name, _end: '3' })}` as const;
+  const query = new URLSearchParams({ state: 'waiting', job: name, _end: String(shownWaitingRuns) });
+  const path = `v1/executions?${query}` as const;
   const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
   const isExplained = (at: string): boolean => Math.abs(Date.parse(at) - Date.parse(explainedAt)) < 1_000;
-  return (answer.status === 200 ? objectsIn(answer) : [])
+  const lines = (answer.status === 200 ? objectsIn(answer) : [])
     .filter((one) => heldCodes.includes(textOf(one, 'waits_for')) && !isExplained(textOf(one, 'scheduled_at')))
     .map((one) => {
       const until = textOf(one, 'starts_at') && `, until ${time(textOf(one, 'starts_at'))}`;
       return `Waiting since ${time(textOf(one, 'scheduled_at'))}: ${textOf(one, 'reason')}${until}`;
     });
+  const hasMore = lines.length > 0 && answer.total > shownWaitingRuns;
+  return hasMore ? [...lines, `${answer.total} runs are waiting in all`] : lines;
 }
 
-const heldCodes = ['hours', 'spread', 'offline_node', 'queue'];
+const shownWaitingRuns = 3;
+const heldCodes = ['hours', 'spread', 'offline_node', 'queue', 'turn', 'pause'];

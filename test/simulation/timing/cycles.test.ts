@@ -199,6 +199,19 @@ describe('what a cycle was given', () => {
   );
 });
 
+it('`status` shows the runs that wait for their turn, and counts them', slow, async () => {
+  const { cluster } = await scene();
+  await cluster.apply([{ ...extract, schedule: '@manually' }, load]);
+  cluster.script = ({ job }) => ({ runMs: job === 'load' ? 600_000 : 100 });
+  for (let count = 0; count < 6; count += 1) {
+    await cluster.must('run extract --queue --detach');
+    await cluster.runFor(2_000);
+  }
+  expect((await cluster.cli('status extract')).text).toMatch(
+    /Waiting since .*an earlier cycle.*5 runs are waiting in all/s,
+  );
+});
+
 describe('run --chain', () => {
   const deploy = [
     step('deploy', { schedule: '@manually' }),
@@ -224,6 +237,42 @@ describe('run --chain', () => {
       expect(failed.error).toContain('smoke failed');
     },
   );
+
+  it('takes turns, so that a second deployment waits for the smoke test of the first', slow, async () => {
+    const { cluster } = await scene();
+    await cluster.apply(deploy.map((job) => ({ ...job, concurrency: 'allow' })));
+    cluster.script = () => ({ runMs: 5_000 });
+    await cluster.must('run deploy --queue --detach');
+    await cluster.runFor(7_000);
+    await cluster.must('run deploy --chain');
+    expect(sequenceSince(cluster, 0).join()).toBe('deploy 0,smoke 0,tell 0,deploy 0,smoke 0,tell 0');
+  });
+
+  it('is refused for a trial, and if no node can run the job', slow, async () => {
+    const { cluster } = await scene();
+    await cluster.apply([{ ...deploy[0], tags: { role: 'none' } }, deploy[1] ?? {}]);
+    const [trial, withoutNode] = [
+      await cluster.cli('run deploy --chain --env A=1'),
+      await cluster.cli('run deploy --chain'),
+    ];
+    expect([trial.error, withoutNode.error, cluster.starts]).toEqual([
+      expect.stringContaining('a trial starts no later steps'),
+      expect.stringContaining('the job was not run'),
+      [],
+    ]);
+  });
+
+  it.each([
+    ['report', 5],
+    ['no step', 0],
+  ])('is part of `rerun --wait`: if %s fails, the exit code is %i', slow, async (failing, code) => {
+    const { cluster } = await afterBadNights([extract, load, report]);
+    cluster.script = ({ job }) => ({ runMs: 3_000, fails: job === failing });
+    const { exitCode, error } = await cluster.cli('rerun --not-done --run --wait');
+    expect([exitCode, error.includes('but report failed')]).toEqual([code, code === 5]);
+    expect(sequenceSince(cluster, at('00:04'))).toEqual(inOrder('extract', 'load', 'report'));
+    expect(cluster.starts.filter(({ end }) => end === 'running')).toEqual([]);
+  });
 
   it('is named by a run without it', slow, async () => {
     const { cluster } = await scene();
