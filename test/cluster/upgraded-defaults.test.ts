@@ -1,9 +1,14 @@
 import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import path from 'node:path';
+import { connect as connectToRabbit } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, type NodeOptions, NodeProcess } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { rabbitProgram, startRabbit } from '../support/services/brokers.ts';
+import { GrpcTower } from '../support/services/grpc-tower.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -62,14 +67,18 @@ const rowsFor = (app: string, envFile: string): Readonly<Record<string, Row>> =>
   },
 });
 
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
 async function startApplication(): Promise<string> {
   const statuses: Readonly<Record<string, number>> = { '/broken': 500, '/private': 302 };
   const server = createServer(({ url = '' }, response) =>
     response.writeHead(statuses[url] ?? 200, { location: '/login' }).end(),
   );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `http://${await listen(server)}`;
 }
 
 async function failingJobs(dkron: DkronClient, names: readonly string[]): Promise<readonly string[]> {
@@ -100,7 +109,89 @@ async function checkActions(node: NodeProcess, folder: TemporaryFolder): Promise
   const names = async () => (await ask(node, 'GET', 'jobs')).map(({ name }: { name: string }) => name);
   const before = await names();
   await runProgram(current, node, 'apply', path.join(folder.path, 'filed.json'), '--prune', '--yes');
-  expect([await names(), (await dkron.job('filed')).disabled]).toEqual([before, true]);
+  // Only these two come from other files.
+  const kept = before.filter((name: string) => !['misdated', 'n0-job'].includes(name));
+  expect([await names(), (await dkron.job('filed')).disabled]).toEqual([kept, true]);
+}
+
+/** Both begin on a Monday, and wait for their hours. On the next Sunday, New York skips the hour after 02:00. */
+const startsAt = '2058-03-04T00:00:00Z';
+const withHours = [
+  { name: 'split-hours', schedule: '0 0 12 * * *', hours: 'except SAT; SUN' },
+  { name: 'skipped-hours', schedule: '0 0 2 * * *', hours: 'SUN 02:00-03:00', timezone: 'America/New_York' },
+];
+
+async function nextRun(node: NodeProcess, name: string): Promise<string> {
+  const preview = await ask(node, 'GET', `schedule/preview?n=1&name=${name}`);
+  return new Date(preview.waiting?.[0]?.starts_at ?? preview.next[0]).toISOString();
+}
+
+const nextRuns = (node: NodeProcess) => Promise.all(withHours.map(({ name }) => nextRun(node, name)));
+
+/** A job that leaves its name in a file, because a backup has no attempts. */
+const onceIn = (name: string, laterMs: number, folder: TemporaryFolder) => ({
+  name,
+  schedule: `@at ${new Date(Date.now() + laterMs).toISOString()}`,
+  ...script(`echo ${name} >> ${folder.path}/once`),
+});
+
+async function storeTimedJobs(node: NodeProcess, folder: TemporaryFolder): Promise<void> {
+  const dkron = new DkronClient(node);
+  for (const job of withHours) await dkron.create({ ...job, ...script('true'), starts_at: startsAt });
+  expect.soft(await nextRuns(node)).toEqual(['2058-03-10T00:00:00.000Z', '2058-03-17T06:00:00.000Z']);
+  await dkron.create(onceIn('too-late', -1_000, folder));
+  await dkron.create(onceIn('in-time', 3_000, folder));
+  await dkron.untilEnded('in-time', 1);
+}
+
+async function checkTimes(node: NodeProcess, folder: TemporaryFolder): Promise<void> {
+  const dkron = new DkronClient(node);
+  for (const name of ['split-hours', 'too-late', 'in-time'])
+    await dkron.create({ ...(await dkron.job(name)), displayname: 'edited' });
+  expect.soft(await nextRuns(node)).toEqual(['2058-03-10T00:00:00.000Z', '2058-03-10T07:00:00.000Z']);
+  const changed = { ...(await dkron.job('split-hours')), hours: 'except FRI; SUN' };
+  expect.soft(await refusalOf(node, 'jobs', changed)).toContain('except FRI,SUN');
+
+  // Only a new job makes up for a time that has passed.
+  await dkron.create(onceIn('new', -1_000, folder));
+  await dkron.untilEnded('new', 1);
+  expect.soft(readFileSync(path.join(folder.path, 'once'), 'utf8')).toBe('in-time\nnew\n');
+  folder.write('once', 'in-time\n');
+  expect
+    .soft((await ask(node, 'GET', 'not-repeated-runs')).runs)
+    .not.toContainEqual(expect.objectContaining({ job: 'in-time' }));
+}
+
+const misdated = (format: string) => ({
+  name: 'misdated',
+  schedule: '@manually',
+  node: 'n0',
+  command: 'true',
+  env: { DAY: `\${run.date:${format}}` },
+});
+
+async function importCrontab(node: NodeProcess, folder: TemporaryFolder): Promise<void> {
+  const { stdout } = await runProgram(earlier, node, 'jobs', 'import', path.join(folder.path, 'crontab'), '--host=n0');
+  folder.write('imported.yaml', stdout);
+  await runProgram(earlier, node, 'apply', path.join(folder.path, 'imported.yaml'), '--yes');
+}
+
+async function checkFiles(node: NodeProcess, folder: TemporaryFolder): Promise<void> {
+  const dkron = new DkronClient(node);
+  // Its line may have left the crontab long ago, so nothing else would run it.
+  expect.soft(await dkron.job('n0-job')).toMatchObject({ disabled: false });
+  await runProgram(current, node, 'apply', path.join(folder.path, 'imported.yaml'), '--yes');
+  expect.soft(await dkron.job('n0-job')).toMatchObject({ disabled: false });
+  await runProgram(current, node, 'run', 'filed', '--anyway');
+  expect.soft(await dkron.untilEnded('filed', 1)).toMatchObject([{ success: true }]);
+
+  const apply = (job: object) => {
+    folder.write('misdated.json', job);
+    return runProgram(current, node, 'apply', path.join(folder.path, 'misdated.json'), '--yes');
+  };
+  await apply({ ...misdated('YYYY-MM-DD'), displayname: 'edited' });
+  expect.soft(await dkron.job('misdated')).toMatchObject({ displayname: 'edited' });
+  await expect(apply(misdated('YYYYMMDD'))).rejects.toThrow('needs a format of strftime');
 }
 
 async function checkConverted(
@@ -117,6 +208,8 @@ async function checkConverted(
     // A job with a key that is now refused can still be edited.
     await dkron.create({ ...stored, displayname: 'edited' });
   }
+  await checkTimes(node, folder);
+  await checkFiles(node, folder);
   await checkActions(node, folder);
   const { text } = await node.request({ method: 'GET', path: '/v1/settings' });
   expect(JSON.parse(text)).toMatchObject({ clock_change: 'once', catchup_window: 'half_interval' });
@@ -139,6 +232,11 @@ it.runIf(earlier !== '')(
     await dkron.create(exclusive);
     await runProgram(earlier, node, 'apply', path.join(folder.path, 'filed.json'), '--yes');
     await runProgram(earlier, node, 'jobs', 'disable', 'filed');
+    await storeTimedJobs(node, folder);
+    folder.write('misdated.json', misdated('YYYY-MM-DD'));
+    await runProgram(earlier, node, 'apply', path.join(folder.path, 'misdated.json'), '--yes');
+    folder.write('crontab', '0 3 1 1 * true\n');
+    await importCrontab(node, folder);
     const backup = path.join(folder.path, 'backup');
     await runProgram(earlier, node, 'backup', '-o', backup);
 
@@ -164,6 +262,12 @@ async function ask(node: NodeProcess, method: string, target: string, body?: obj
   });
   expect(status, text).toBeLessThan(300);
   return JSON.parse(text);
+}
+
+async function refusalOf(node: NodeProcess, target: string, body: object): Promise<string> {
+  const { status, text } = await node.request({ method: 'POST', path: `/v1/${target}`, body: JSON.stringify(body) });
+  expect(status, text).toBe(400);
+  return text;
 }
 
 /** In the previous release, each of these keys kept a failure from the default recipients. */
@@ -199,6 +303,9 @@ async function checkNodes(node: NodeProcess): Promise<void> {
   // The node that left before the upgrade owes nothing.
   await dkron.run('on-all', '?wait');
   expect([(await dkron.job('on-all')).status, await notDone()]).toEqual(['success', []]);
+  const attempts = await dkron.executions('on-all');
+  expect(await refusalOf(node, 'jobs/on-all/runs', { nodes: ['later'] })).toContain('nodes');
+  expect(await dkron.executions('on-all')).toEqual(attempts);
   await joinAndLeave(node, 'later', current);
   await dkron.run('on-all');
   const status = async () => (await runProgram(current, node, 'status', 'on-all').catch((failed) => failed)).stdout;
@@ -225,6 +332,19 @@ async function joinAndLeave(server: NodeProcess, name: string, program: string):
   await agent.stop();
 }
 
+/** Returns the upgraded server, and a new one with its backup. */
+async function upgradeAndRestore(node: NodeProcess, folder: TemporaryFolder, options: NodeOptions) {
+  const backup = path.join(folder.path, 'backup');
+  await runProgram(earlier, node, 'backup', '-o', backup);
+  await node.stop();
+  install(folder, 'n0', current);
+  await node.boot();
+  const restored = await NodeProcess.start(options);
+  onTestFinished(() => restored.dispose());
+  await runProgram(current, restored, 'restore', backup);
+  return [node, restored] as const;
+}
+
 it.runIf(earlier !== '')(
   'alerts, pauses, absent nodes and brokers get the new defaults, in an upgrade and in a restore',
   { timeout: 400_000 },
@@ -248,16 +368,11 @@ it.runIf(earlier !== '')(
     await joinAndLeave(node, 'former', earlier);
     const message = { brokerAddress: '127.0.0.1:9', topic: 'orders', key: 'ann' };
     await dkron.create({ name: 'to-kafka', executor: 'kafka', executor_config: message });
-    const backup = path.join(folder.path, 'backup');
-    await runProgram(earlier, node, 'backup', '-o', backup);
+    folder.write('pinned.json', { ...filed, node: 'former' });
+    const pinned = path.join(folder.path, 'pinned.json');
+    await runProgram(earlier, node, 'apply', pinned, '--yes');
 
-    await node.stop();
-    install(folder, 'n0', current);
-    await node.boot();
-    const restored = await NodeProcess.start({ flags });
-    onTestFinished(() => restored.dispose());
-    await runProgram(current, restored, 'restore', backup);
-    for (const server of [node, restored]) {
+    for (const server of await upgradeAndRestore(node, folder, { flags })) {
       // The key stays in its partition.
       await expect
         .poll(() => new DkronClient(server).job('to-kafka'), { timeout: 60_000 })
@@ -265,6 +380,187 @@ it.runIf(earlier !== '')(
       await checkAlerts(server, pager);
       await checkPause(server);
       await checkNodes(server);
+      // The only host of this job is down.
+      expect((await runProgram(current, server, 'apply', pinned, '--strict', '--yes')).stdout).toContain('1 unchanged');
     }
+  },
+);
+
+const untilProblem = (node: NodeProcess, title: RegExp) =>
+  expect
+    .poll(async () => JSON.stringify(await ask(node, 'GET', 'problems')), { timeout: 90_000, interval: 1_000 })
+    .toMatch(title);
+
+const onHost = ['host-1', 'host-2', 'host-3'];
+
+/** Stores the channels with the templates of the previous release. Only the one for PagerDuty has a job, and a mock. */
+async function storeChannels(node: NodeProcess, pager: MessageReceivers): Promise<void> {
+  const recipes: readonly Readonly<Record<string, string>>[] = await ask(node, 'GET', 'webhook-recipes');
+  const recipeOf = (name: string) => recipes.find(({ service }) => service === name) ?? {};
+  const body = recipeOf('PagerDuty').body?.replace(/\$\{secret\}/, 'key');
+  await ask(node, 'PUT', 'webhooks/pager', { url: `${pager.url}/pager`, body });
+  await ask(node, 'PUT', 'webhooks/genie', { url: recipeOf('Opsgenie').url, body: recipeOf('Opsgenie').body });
+  const job = { ...script('true'), schedule: '@every 5s', tags: { fleet: 'db' }, notify: { to: ['webhook:pager'] } };
+  for (const name of onHost) await new DkronClient(node).create({ ...job, name, disabled: true });
+}
+
+async function checkSteps(node: NodeProcess): Promise<void> {
+  const dkron = new DkronClient(node);
+  // If each step chose one of the two nodes at random, this would pass once in 4,096 times.
+  const cycles = 12;
+  for (let cycle = 1; cycle <= cycles; cycle++) {
+    await dkron.run('first-step');
+    await dkron.untilEnded('second-step', cycle);
+  }
+  const nodesOf = async (name: string) => (await dkron.executions(name)).map(({ node_name: one }) => one);
+  const first = await nodesOf('first-step');
+  expect.soft(first).toHaveLength(cycles);
+  expect.soft(await nodesOf('second-step')).toEqual(first);
+}
+
+async function checkSecondHost(server: NodeProcess, name: string, pager: MessageReceivers): Promise<void> {
+  const flags = [fewThreads, '--profile=local', `--retry-join=${server.gossipAddress}`, '--tag=fleet=db'];
+  const agent = await NodeProcess.start({ name, isAgent: true, flags });
+  onTestFinished(() => agent.dispose());
+  const dkron = new DkronClient(server);
+  const runsJobs = async () =>
+    (await server.request({ method: 'POST', path: '/v1/jobs/probe/run?wait' })).status === 200;
+  await waitUntil(runsJobs, { what: `${name} runs jobs`, deadlineMs: 60_000, intervalMs: 500 });
+  await checkSteps(server);
+
+  for (const job of onHost) await ask(server, 'POST', `jobs/${job}/toggle`);
+  for (const job of onHost) await dkron.untilEnded(job, 1);
+  const events = () =>
+    pager.requests
+      .map(({ body }) => JSON.parse(body))
+      .filter(({ dedup_key: key }) => key === `carillon-node:${name}`)
+      .map(({ event_action: action }) => action);
+  // A run that is lost with its host would be an incident of its own.
+  await agent.stop();
+  await expect.poll(events, { timeout: 150_000 }).toEqual(['trigger']);
+  await agent.boot();
+  await expect.poll(events, { timeout: 150_000 }).toEqual(['trigger', 'resolve']);
+}
+
+/** Forwards connections, like a load balancer. Returns its address, and the open connections. */
+async function startBalancer(target: string) {
+  const open = new Set<Socket>();
+  const server = createTcpServer((client) => {
+    const service = connect(Number(target.split(':')[1]), '127.0.0.1');
+    for (const socket of [client, service]) socket.on('error', () => undefined);
+    open.add(client);
+    client.on('close', () => open.delete(client));
+    service.on('close', () => client.destroy());
+    client.pipe(service).pipe(client);
+  });
+  return { address: await listen(server), open };
+}
+
+/** Starts an emulator of Pub/Sub that refuses every second request with the status 502. */
+function startPubSub(): Promise<string> {
+  let requests = 0;
+  return listen(
+    createServer((_, response) => {
+      requests += 1;
+      response.writeHead(requests % 2 === 1 ? 502 : 200).end('{"messageIds":["4711"]}');
+    }),
+  );
+}
+
+it.runIf(earlier !== '')(
+  'steps, folders, on-call channels and clients of services get the new defaults, in an upgrade and in a restore',
+  { timeout: 500_000 },
+  async () => {
+    const folder = new TemporaryFolder();
+    const pager = new MessageReceivers();
+    await pager.start();
+    onTestFinished(() => pager.close().then(() => folder.remove()));
+    const tower = await GrpcTower.start({ reflects: true });
+    onTestFinished(() => tower.stop());
+    const balancer = await startBalancer(tower.address);
+    const flags = [fewThreads, acceptsNodes, '--profile=local'];
+    const env = { CARILLON_JOB_DIR_DEFAULT: '', PUBSUB_EMULATOR_HOST: await startPubSub() };
+    // `npm start` of the previous release had this flag.
+    const program = install(folder, 'n0', earlier);
+    const node = await NodeProcess.start({ flags: [...flags, '--untagged-jobs=one'], env, program });
+    onTestFinished(() => node.dispose());
+    const dkron = new DkronClient(node);
+    await storeChannels(node, pager);
+    await dkron.create({ ...script('true'), name: 'probe', tags: { fleet: 'db' } });
+    await dkron.create({ ...script('true'), name: 'first-step' });
+    await dkron.create({ ...script('true'), name: 'second-step', schedule: '', parent_job: 'first-step' });
+    const call = { url: `${balancer.address}/bells.v1.Tower/Ring`, headers: '["Bell-Key: tenor"]' };
+    await dkron.create({ name: 'to-grpc', executor: 'grpc', executor_config: call });
+    const message = { project: 'tower', topic: 'bells', data: 'ZGluZw==' };
+    await dkron.create({ name: 'to-pubsub', executor: 'gcppubsub', executor_config: message });
+    await dkron.create({ ...script('touch litter'), name: 'litter' });
+    const names = ['to-grpc', 'to-pubsub', 'litter'];
+    // The previous release gives up after a 502.
+    expect.soft(await failingJobs(dkron, [...names, 'to-pubsub'])).toEqual(['to-pubsub']);
+    await dkron.create({ ...script('rm litter'), name: 'clean-up' });
+
+    const [upgraded, restored] = await upgradeAndRestore(node, folder, { flags, env });
+    // An existing node still finds the files of its jobs.
+    expect.soft(await failingJobs(dkron, ['clean-up'])).toEqual([]);
+    for (const server of [upgraded, restored])
+      expect.soft(await failingJobs(new DkronClient(server), names)).toEqual([]);
+    expect.soft(existsSync(path.join(restored.dataDir, 'carillon.jobs/litter'))).toBe(true);
+    expect.soft([tower.keys, balancer.open.size]).toEqual([['tenor', 'tenor', 'tenor'], 2]);
+
+    await Promise.all([checkSecondHost(upgraded, 'a1', pager), checkSecondHost(restored, 'a2', pager)]);
+    expect
+      .soft(pager.requests.map(({ body }) => JSON.parse(body).dedup_key).sort())
+      .toEqual(['a1', 'a1', 'a2', 'a2'].map((name) => `carillon-node:${name}`));
+    await untilProblem(upgraded, /can delete the data of n0/);
+    for (const server of [upgraded, restored])
+      await untilProblem(server, /webhook:genie, only lasts until 2027-04-05.*api\.atlassian\.com/);
+    await waitUntil(() => balancer.open.size === 0, { what: 'the idle connections have ended', deadlineMs: 70_000 });
+  },
+);
+
+it.runIf(earlier !== '')(
+  'RabbitMQ jobs keep their queues, become durable and name an alarm, in an upgrade and in a restore',
+  { ...needs('epmd', rabbitProgram), timeout: 400_000 },
+  async () => {
+    const folder = new TemporaryFolder();
+    onTestFinished(() => folder.remove());
+    const broker = await startRabbit();
+    onTestFinished(() => broker.stop());
+    const url = `amqp://guest:guest@127.0.0.1:${broker.ports[0]}`;
+    const node = await NodeProcess.start({ flags: [fewThreads], program: install(folder, 'n0', earlier) });
+    onTestFinished(() => node.dispose());
+    const dkron = new DkronClient(node);
+    const queues = ['existing', 'created'];
+    for (const name of queues) {
+      const config = { url, 'queue.name': name, 'queue.create': 'true', 'message.body': 'ding', timeout: '5' };
+      await dkron.create({ name, executor: 'rabbitmq', executor_config: config });
+    }
+    expect(await failingJobs(dkron, ['existing'])).toEqual([]);
+    const connection = await connectToRabbit(url);
+    connection.on('error', () => undefined);
+    const channel = await connection.createChannel();
+    const take = (queue: string) => channel.get(queue, { noAck: true });
+    expect(await take('existing')).toMatchObject({ properties: { deliveryMode: undefined } });
+
+    const servers = await upgradeAndRestore(node, folder, { flags: [fewThreads] });
+    const clients = servers.map((server) => new DkronClient(server));
+    for (const client of clients) {
+      expect(await failingJobs(client, queues)).toEqual([]);
+      for (const queue of queues) expect(await take(queue)).toMatchObject({ properties: { deliveryMode: 2 } });
+      // The broker refuses a declaration that differs from the queue.
+      await channel.assertQueue('existing', { durable: false });
+      await channel.assertQueue('created', { durable: true });
+      await channel.deleteQueue('created');
+    }
+    await connection.close();
+
+    await broker.control('set_vm_memory_high_watermark', '0');
+    const checkAlarm = async (client: DkronClient): Promise<void> => {
+      expect(await failingJobs(client, ['existing', 'existing'])).toHaveLength(2);
+      expect((await client.executions('existing')).at(-1)?.output).toContain(
+        '(low on memory), so the message was not sent',
+      );
+    };
+    await Promise.all(clients.map(checkAlarm));
   },
 );
