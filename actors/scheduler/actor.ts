@@ -232,9 +232,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (this.#scanned && this.#rewinds.isScanNeeded(nowMs, atMs)) this.#scan();
     const waitMs = this.#notBeforeMs - atMs;
     if (waitMs <= 0) this.#step({ type: 'time', nowMs });
-    const level = this.#leadership?.commandLevel ?? commandLevel;
     // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
-    if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(level, this.#zones, nowMs, atMs));
+    if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(this.#leadership, this.#zones, nowMs, atMs));
     if (this.#ledTerm !== null) {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);

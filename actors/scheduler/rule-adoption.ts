@@ -6,7 +6,7 @@ import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
-import type { LogCommand, ServersReply } from '../log/protocol.ts';
+import type { LeadershipEvent, LogCommand, ServersReply } from '../log/protocol.ts';
 import type { OriginReply, StateCommand } from '../state/protocol.ts';
 
 /** Interval at which the leader checks whether the cluster can adopt newer rules, which may take long during an upgrade. */
@@ -33,9 +33,15 @@ export class RuleAdoption {
     [this.#context, this.#reader, this.#node] = [context, reader, node];
   }
 
-  /** Returns the command if it is due. Must be called regularly while this server leads. `level`: that of all servers. */
-  takeDue(level: number, zones: ZoneSource, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
+  /** Returns the command if it is due. Must be called regularly while this server leads. */
+  takeDue(
+    leadership: LeadershipEvent | null,
+    zones: ZoneSource,
+    nowMs: WallMs,
+    atMs: MonoMs,
+  ): MaintenanceCommand | null {
     if (this.#isDone) return null;
+    const level = leadership?.commandLevel ?? commandLevel;
     const adopted = this.#reader.single('ruleLevel') ?? 0;
     this.#isDone = adopted >= commandLevel;
     if (adopted >= level || (level === this.#requested && atMs < this.#repeatAtMs)) return null;
@@ -43,7 +49,8 @@ export class RuleAdoption {
     this.#requested = level;
     this.#repeatAtMs = monoMs(atMs + scheduleLimits.dueRetryMs);
     const atUpgrade = level === commandLevel ? this.#readZones(zones, nowMs) : null;
-    return { type: 'adoptRules', level, ...(atUpgrade && { atUpgrade }) };
+    const untagged = level === commandLevel ? leadership?.untagged : undefined;
+    return { type: 'adoptRules', level, ...(atUpgrade && { atUpgrade }), ...(untagged && { untagged }) };
   }
 
   /** Null if no job moves to its own zone. */

@@ -404,18 +404,15 @@ async function storeChannels(node: NodeProcess, pager: MessageReceivers): Promis
   for (const name of onHost) await new DkronClient(node).create({ ...job, name, disabled: true });
 }
 
+/** If each of these chose one of the two nodes by itself, they would agree with their parent once in 4,096 times. */
+const secondSteps = Array.from({ length: 12 }, (_, index) => `second-step-${index}`);
+
 async function checkSteps(node: NodeProcess): Promise<void> {
   const dkron = new DkronClient(node);
-  // If each step chose one of the two nodes at random, this would pass once in 4,096 times.
-  const cycles = 12;
-  for (let cycle = 1; cycle <= cycles; cycle++) {
-    await dkron.run('first-step');
-    await dkron.untilEnded('second-step', cycle);
-  }
-  const nodesOf = async (name: string) => (await dkron.executions(name)).map(({ node_name: one }) => one);
-  const first = await nodesOf('first-step');
-  expect.soft(first).toHaveLength(cycles);
-  expect.soft(await nodesOf('second-step')).toEqual(first);
+  await dkron.run('first-step');
+  const nodeOf = async (name: string) => (await dkron.untilEnded(name, 1))[0]?.node_name;
+  const first = await nodeOf('first-step');
+  expect.soft(await Promise.all(secondSteps.map(nodeOf))).toEqual(secondSteps.map(() => first));
 }
 
 async function checkSecondHost(server: NodeProcess, name: string, pager: MessageReceivers): Promise<void> {
@@ -488,7 +485,8 @@ it.runIf(earlier !== '')(
     await storeChannels(node, pager);
     await dkron.create({ ...script('true'), name: 'probe', tags: { fleet: 'db' } });
     await dkron.create({ ...script('true'), name: 'first-step' });
-    await dkron.create({ ...script('true'), name: 'second-step', schedule: '', parent_job: 'first-step' });
+    for (const name of secondSteps)
+      await dkron.create({ ...script('true'), name, schedule: '', parent_job: 'first-step' });
     const call = { url: `${balancer.address}/bells.v1.Tower/Ring`, headers: '["Bell-Key: tenor"]' };
     await dkron.create({ name: 'to-grpc', executor: 'grpc', executor_config: call });
     const message = { project: 'tower', topic: 'bells', data: 'ZGluZw==' };

@@ -89,7 +89,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         restoreOutbound(ledger, item.record, out);
         break;
       case 'settings':
-        if (ledger.untagged === null) setUntagged(ledger, item.untagged, out);
+        if (ledger.chosenUntagged === null) setUntagged(ledger, item.untagged, out);
         if (item.timezone !== undefined && ledger.timezone?.isChosen !== true)
           changeTimezone(ledger, index, item.timezone, command.nowMs, out);
         importTimeRules(ledger, index, item, out);

@@ -510,7 +510,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat
   const omitsDkronsRules = hasPreviousFormat === true || isUpgradingFrom013(snapshot);
   const loginGroups = snapshot.single('loginGroups');
   return {
-    untagged: meta.untagged ?? defaultUntagged,
+    untagged: snapshot.untagged() ?? defaultUntagged,
     ...(meta.timezone === null ? {} : { timezone: meta.timezone.name }),
     tokenRule: snapshot.single('tokens') ?? null,
     tokens: snapshot.list('tokens').filter(({ name }) => !isOwnTokenName(name)),

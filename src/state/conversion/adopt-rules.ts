@@ -1,5 +1,5 @@
 import { type LogIndex, wallMsOf } from '../../common/units.ts';
-import { count, later, record, type Static } from '../../encoding/shapes.ts';
+import { count, later, oneOf, record, type Static } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { release014Level } from '../machine/command-levels.ts';
@@ -10,6 +10,7 @@ import { reviewCycles } from '../runs/chains/changed-joins.ts';
 import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
+import { untaggedRules } from '../settings/records.ts';
 import { recordFormerOperators } from './former-operators.ts';
 import { convertParentEnds } from './previous-parent-ends.ts';
 import { upgradePause, upgradeStoredJobs } from './upgrade-jobs.ts';
@@ -21,12 +22,17 @@ export const RELEASE_011_LEVEL = 13;
 const RELEASE_012_LEVEL = 14;
 const RELEASE_013_LEVEL = 15;
 
-export const ruleAdoption = record({ level: count(), atUpgrade: later(zonesAtUpgrade) });
+export const ruleAdoption = record({
+  level: count(),
+  atUpgrade: later(zonesAtUpgrade),
+  /** Only set if the cluster was founded with `one`, which until then only its ID says. */
+  untagged: later(oneOf(...untaggedRules)),
+});
 
 /** Switches to the rules with this level, and converts what all servers must convert at the same entry of the log. */
 export function adoptRules(
   ledger: Ledger,
-  { level, atUpgrade }: Static<typeof ruleAdoption>,
+  { level, atUpgrade, untagged }: Static<typeof ruleAdoption>,
   out: Change[],
   index: LogIndex,
 ): void {
@@ -43,6 +49,7 @@ export function adoptRules(
     copyResultsInSteps(ledger);
   }
   if (reaches(release014Level)) {
+    if (untagged !== undefined) ledger.setInitialUntagged(untagged);
     upgradeTimeRules(ledger, index, out);
     upgradeStoredJobs(ledger, out);
     recordFormerOperators(ledger);

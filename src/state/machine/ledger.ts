@@ -169,13 +169,15 @@ export class Ledger {
   runnable: readonly string[] | undefined;
   /** Null if the server itself has sent the current command. */
   by: Requester | null = null;
-  untagged: UntaggedRule | null;
+  /** Null until somebody chooses a rule, or restores one. */
+  chosenUntagged: UntaggedRule | null;
   timezone: DefaultTimezone | null;
   rollback: Rollback | null;
   #followers: number;
   /** The jobs whose deletion the current command has undone. */
   readonly returnedJobs: BackedUpWork[] = [];
   #ruleLevel: number;
+  #initialUntagged: UntaggedRule;
   /** The counters before this batch. */
   #meta: StateMeta;
   /** Gives access to tables for which this class has no methods, because only a few commands use them. */
@@ -220,8 +222,9 @@ export class Ledger {
     this.#meta = reader.single('counters') ?? EMPTY_META;
     const { lastStamp, untagged, timezone, rollback, followers } = this.#meta;
     [this.#lastStamp, this.#followers] = [lastStamp, followers];
-    [this.untagged, this.timezone, this.rollback] = [untagged, timezone, rollback];
+    [this.chosenUntagged, this.timezone, this.rollback] = [untagged, timezone, rollback];
     this.#ruleLevel = reader.single('ruleLevel') ?? 0;
+    this.#initialUntagged = reader.single('initialUntagged') ?? 'all';
   }
 
   /**
@@ -241,6 +244,16 @@ export class Ledger {
     if (this.hasRules(level)) return;
     this.#ruleLevel = level;
     this.overlay.setSingle('ruleLevel', level);
+  }
+
+  /** Where jobs without `tags` run. */
+  get untagged(): UntaggedRule {
+    return this.chosenUntagged ?? this.#initialUntagged;
+  }
+
+  setInitialUntagged(rule: UntaggedRule): void {
+    this.#initialUntagged = rule;
+    this.overlay.setSingle('initialUntagged', rule);
   }
 
   /** Number of jobs that use `after`. */
@@ -491,7 +504,7 @@ export class Ledger {
     dropOldest(this.#jobs, limits.keptJobs);
     this.#meta = {
       ...nextMeta(this.#meta, tables.progress ?? [], this.#lastStamp),
-      untagged: this.untagged,
+      untagged: this.chosenUntagged,
       timezone: this.timezone,
       rollback: this.rollback,
       followers: this.#followers,

@@ -53,7 +53,7 @@ import {
   visitExecutions,
   visitSeparateAttempts,
 } from '../runs/storage/attempt-reads.ts';
-import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
 import { DecodedRecords } from './decoded-records.ts';
 import {
@@ -556,11 +556,6 @@ export class StateReader extends StoredTables {
   jobOfRun(runStamp: Stamp): JobName | undefined {
     const [entry] = this.latestEntries('all', { from: runStamp, to: runStamp + 1n, limit: 1 });
     return (entry ?? findSleepingRun(this, runStamp))?.job;
-  }
-
-  /** Returns where jobs without `tags` run, or null if this was never configured. */
-  untagged(): UntaggedRule | null {
-    return this.meta().untagged;
   }
 
   /** Returns the default time zone, or null if the cluster doesn't have one yet. */

@@ -6,6 +6,7 @@ import { keyAfter } from '../../store/parts.ts';
 import type { RangeOptions, StoreReads } from '../../store/port.ts';
 import { withProgress } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import type { UntaggedRule } from '../settings/records.ts';
 import { keyText, prefixRange, singleKey, tableKey } from './keys.ts';
 import type { KnownRecords, TableReader, Visit } from './overlay.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
@@ -92,6 +93,11 @@ export class StoredTables implements TableReader {
 
   meta(): StateMeta {
     return this.single('counters') ?? EMPTY_META;
+  }
+
+  /** Returns where jobs without `tags` run, or null if this was never configured. */
+  untagged(): UntaggedRule | null {
+    return this.meta().untagged ?? this.single('initialUntagged') ?? null;
   }
 
   job(name: string): JobRecord | undefined {

@@ -27,7 +27,7 @@ export function continueLatestRun(
 ): Partial<NewRun> {
   const { series, nowNs } = request;
   const nodes = nodesOf(request, input);
-  const maxNodes = selectorOf(neededTags(job)).maxNodes(ledger.untagged ?? 'all');
+  const maxNodes = selectorOf(neededTags(job)).maxNodes(ledger.untagged);
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
   const work = latest && purposeOf(latest);

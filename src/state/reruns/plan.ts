@@ -66,7 +66,8 @@ const limits = {
 } as const;
 
 export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes' | 'openWorkOf'> {
-  readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'allNamesAfter' | 'jobChanges' | 'single'>;
+  readonly state: PastRunSources['state'] &
+    Pick<StateReads, 'job' | 'allNamesAfter' | 'jobChanges' | 'single' | 'untagged'>;
   readonly nowMs: WallMs;
 }
 
@@ -445,7 +446,7 @@ class PlanDraft {
     const isForEachNode = needsEachNode(
       {
         job: (name) => state.job(name),
-        untagged: state.single('counters')?.untagged ?? null,
+        untagged: state.untagged(),
       },
       job,
     );

@@ -12,7 +12,7 @@ import { withFormerZone } from './former-zones.ts';
 import type { CatchupWindow, UntaggedRule } from './records.ts';
 
 export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[]): void {
-  ledger.untagged = untagged;
+  ledger.chosenUntagged = untagged;
   out.push({ type: 'untaggedSet', untagged });
 }
 

@@ -1,5 +1,6 @@
-import { fields, notInBackups, single, table } from '../machine/table-row.ts';
-import { storedZone, zoneRulesSource } from './records.ts';
+import { oneOf } from '../../encoding/shapes.ts';
+import { field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
+import { storedZone, untaggedRules, zoneRulesSource } from './records.ts';
 
 const fromHosts = notInBackups('each cluster takes the time zone rules from its own servers');
 
@@ -9,5 +10,7 @@ export const settingTables = {
 } as const;
 
 export const settingSingles = {
+  /** Only set if the cluster was founded with `one`. A rule that was chosen later, or restored, takes precedence. */
+  initialUntagged: single(field(oneOf(...untaggedRules)), inBackups),
   zoneRules: single(fields(zoneRulesSource), fromHosts),
 } as const;

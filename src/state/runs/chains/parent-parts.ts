@@ -151,7 +151,7 @@ export function findImpliedNode(
   child: JobRecord,
   parents: readonly RunParent[] | undefined,
 ): NodeName | null {
-  const untagged = ledger.untagged ?? 'all';
+  const { untagged } = ledger;
   if (parents === undefined || !isCommandForAnyNode(child, untagged) || isUpgradingFrom013(ledger)) return null;
   for (const { job, runStamp } of parents) {
     const parent = ledger.job(currentName(ledger.reads, job));
