@@ -20,6 +20,7 @@ const send = (method: string, target: string, body?: unknown, token?: string): [
 
 describe('pauses of schedules', () => {
   it('are created, listed and ended', () => {
+    api.state.setJob('invoices', { owner: 'billing' });
     const pause = {
       id: '1de66b1e',
       jobs: 'jobs of billing',
@@ -92,6 +93,7 @@ describe('a token that is limited to some jobs', () => {
   };
 
   it('a token that is limited to some jobs can only pause these jobs, and only end their pauses', () => {
+    for (const name of ['billing-a', 'web-a']) api.state.setJob(name, {});
     const token = tokenFor('billing-');
     api.asksForTokens = true;
     expect(send('POST', path, { until: '06:00' }, token)).toMatchObject([201, { selector: { jobs: 'billing-' } }]);
@@ -106,6 +108,10 @@ describe('a token that is limited to some jobs', () => {
 });
 
 describe('a person with roles for several name prefixes', () => {
+  beforeEach(() => {
+    for (const name of ['billing-a', 'billing-nightly', 'shop-a', 'shop-import']) api.state.setJob(name, {});
+  });
+
   it('a person only sees the names of their jobs in a pause', () => {
     send('POST', path, { selector: { names: ['billing-a', 'shop-a'] }, until: '06:00' });
     const headers = personWithRoles(api, ['operator', 'billing-']);
