@@ -63,6 +63,19 @@ describe('cycles that are brought together take turns', () => {
     expect(sequenceSince(cluster, at('00:04'))).toEqual(expected);
   });
 
+  it('also if an earlier cycle arrives while a later one is on its way to a join', slow, async () => {
+    const prices = step('prices', { schedule: '1,2,3 0 * * *' });
+    const { cluster } = await afterBadNights([extract, prices, step('load', { after: ['extract', 'prices'] })]);
+    cluster.script = ({ job }) => ({ runMs: job === 'prices' ? 10_000 : 1_000 });
+    const repeat = (job: string, time: string) =>
+      cluster.must(`jobs backfill ${job} --from ${timeText(at(time))} --to ${timeText(at(time))} --run`);
+    for (const job of ['extract', 'prices']) await repeat(job, '00:03');
+    await cluster.runFor(3_000);
+    await repeat('extract', '00:01');
+    await cluster.runTo(at('00:06'));
+    expect(sequenceSince(cluster, at('00:04'))).toEqual(['extract 3', 'prices 3 overlaps', 'load 3', 'extract 1']);
+  });
+
   it('but a join that waits for another parent holds up nothing', full, async () => {
     const prices = step('prices', { schedule: '@manually' });
     const { cluster } = await afterBadNights([extract, prices, step('load', { after: ['extract', 'prices'] })]);
@@ -147,6 +160,18 @@ describe('what a cycle was given', () => {
       ...['extract everybody', 'load -', 'report all'],
       ...['extract acme', 'extract acme', 'load -', 'report acme', 'report acme'],
     ]);
+  });
+
+  it('leaves a step blocked, not unaccounted, if its parent only needs its latest run', slow, async () => {
+    const params = [{ name: 'customer', default: 'all' }];
+    const { cluster } = await afterBadNights([
+      { ...extract, params, latest_only: true },
+      { ...load, params },
+    ]);
+    await cluster.must('run extract --param customer=acme --detach --yes');
+    await cluster.runTo(at('00:05'));
+    expect(sequenceSince(cluster, at('00:04'))).toEqual(['extract 4', 'load 4']);
+    expect((await cluster.cli('status load')).out).toMatch(/^load: blocked/);
   });
 
   it('blocks a step that does not allow the value', slow, async () => {

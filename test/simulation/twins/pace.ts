@@ -20,8 +20,16 @@ export interface Pace {
 
 /** Short jobs and their chains have ended after this time. */
 const SETTLING_MS = 8_000;
+/** A short job starts within this time after the one before it. */
+const NEXT_START_MS = 500;
 /** The timers of the skipped time fire this long before anything else happens. */
 const WAKING_MS = 3_000;
+
+/** Hours open an hour before a due time. If the time were skipped between their cycles, the rest would race with that due time. */
+async function finishCycles(cluster: Cluster): Promise<void> {
+  const isBusy = (): boolean => (cluster.starts.at(-1)?.startMs ?? 0) > cluster.nowMs - NEXT_START_MS;
+  while (isBusy()) await cluster.runFor(NEXT_START_MS);
+}
 
 export const paces = {
   minutes: {
@@ -44,6 +52,7 @@ export const paces = {
       await cluster.runFor(SETTLING_MS);
       cluster.skipTo(dueMs - HOUR_MS);
       await cluster.runFor(WAKING_MS);
+      await finishCycles(cluster);
       cluster.skipTo(dueMs - WAKING_MS);
       await cluster.runTo(dueMs + WAKING_MS);
       cluster.skipTo(untilMs - SETTLING_MS);

@@ -290,7 +290,11 @@ const repeatsStoppedWork = ({ listed }: Ended): boolean =>
   (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') && listed.wasDone !== true;
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
-  if (isBesideUndoneWork(ledger, run)) return;
+  if (isBesideUndoneWork(ledger, run)) {
+    // The parent may count this cycle as its latest work, and the step would then have no evidence for it.
+    if (run.cause === 'parent') excuseWork(ledger, job.name, purpose.forMs);
+    return;
+  }
   const before = lost !== undefined ? { ...job, failure: withLongestRow(job) } : job;
   const health = lost === undefined ? job : withoutLoss(before, lost, countLaterFailures(ledger, job, purpose));
   const changed = ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));

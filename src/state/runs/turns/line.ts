@@ -71,18 +71,22 @@ export class Line {
       if (!isOpenRun(run)) return true;
       left -= 1;
       const work = run.turn === undefined ? null : purposeOf(run);
-      if (isOtherCycle(work) && this.#isAhead(run, isEarlierCycle(work, candidate, relative), candidate, relative))
-        goesOn = visit(work);
+      if (isOtherCycle(work) && this.#isAhead(run, work, candidate, relative)) goesOn = visit(work);
       return goesOn && left > 0;
     };
     if (left > 0) this.#ledger.runs.visit(name, visitRun, oldestOpenRun);
     return goesOn;
   }
 
-  #isAhead(run: Run, isEarlier: boolean, { node }: Dated, { job, relation }: Relative): boolean {
-    if (relation === 'beside' && !isEarlier) return false;
+  #isAhead(run: Run, cycle: RunPurpose, candidate: Dated, relative: Relative): boolean {
+    const { node } = candidate;
+    const { job, relation } = relative;
+    const isEarlier = isEarlierCycle(cycle, candidate, relative);
+    if (relation === 'beside' && !isEarlier && !isLaterCycle(cycle, candidate, relative)) return false;
     const waiting = this.#waitingWorkOf(run);
     if (node === undefined ? waiting.length < run.pending : this.#isRunningOn(run, node)) return true;
+    // A later cycle is only ahead while it runs, because the join may then be about to read what this job has written for it.
+    if (relation === 'beside' && !isEarlier) return false;
     const hasBegun = hasAnyAttempt(run);
     // With `latest_only: true`, the latest work goes first, and makes the rest unnecessary.
     const goesFirst = isEarlier && (relation !== 'same' || job.latestOnly !== true);
@@ -121,6 +125,9 @@ function isEarlierCycle(work: RunPurpose, { purpose, standing }: Dated, { join }
   const sameCycleMs = join.after?.offsets == null ? (purpose.gapBeforeMs ?? purpose.gapMs) / 2 : 0;
   return work.forMs + sameCycleMs < purpose.forMs;
 }
+
+const isLaterCycle = (work: RunPurpose, { purpose }: Dated, { join }: Relative): boolean =>
+  join?.after?.offsets == null && work.forMs - purpose.gapMs / 2 > purpose.forMs;
 
 export function groupByRun(all: readonly UnplacedWork[]): ReadonlyMap<Stamp, readonly UnplacedWork[]> {
   const byRun = new Map<Stamp, UnplacedWork[]>();
