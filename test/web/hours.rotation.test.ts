@@ -83,17 +83,23 @@ describe('hours and queued runs', needsBrowser, () => {
     }
     const counts = (state: string) => Promise.all(instances.map((instance) => count(instance, state)));
     await visit('/ui/jobs/vacuum', async (page) => {
-      const question = page.getByRole('dialog', { name: 'Outside the allowed hours' });
-      const rerun = async (choice: string | RegExp): Promise<void> => {
-        await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: 'Rerun on 2 nodes' }).click();
+      const question = page.getByRole('dialog', { name: 'Rerun vacuum on failed nodes?' });
+      const rerun = async (choice: string, isAnyway = false): Promise<void> => {
+        await page
+          .getByRole('region', { name: 'Status' })
+          .getByRole('button', { name: 'Rerun on failed nodes' })
+          .click();
+        await question.getByText('On 2 nodes').waitFor();
+        await question.getByText('vacuum is outside its hours').waitFor();
+        await question.getByLabel('Start now anyway').setChecked(isAnyway);
         await question.getByRole('button', { name: choice }).click();
         await question.waitFor({ state: 'detached' });
       };
       await rerun('Cancel');
-      await rerun('Rerun anyway');
+      await rerun('Rerun', true);
       await expect.poll(() => counts('failed')).toEqual([2, 2]);
       await page.getByRole('complementary', { name: 'Rerun in progress' }).waitFor({ state: 'detached' });
-      await rerun(/^Rerun at /);
+      await rerun('Rerun');
       await expect.poll(() => counts('waiting')).toEqual([1, 1]);
       expect(await counts('failed')).toEqual([2, 2]);
     });

@@ -53,6 +53,8 @@ describe('the table of nodes', needsBrowser, () => {
       await page.getByRole('link', { name: 'All nodes' }).click();
       rmSync(flag());
       await page.getByRole('button', { name: 'Rerun on failed nodes' }).click();
+      await page.getByRole('dialog').getByText('On 1 node: web-1').waitFor();
+      await page.getByRole('dialog').getByRole('button', { name: 'Rerun' }).click();
       await expect.poll(() => totalsOf('shared')).toMatchObject({ failed: 0, fine: 2 });
     });
   });
@@ -80,6 +82,8 @@ describe('the table of nodes', needsBrowser, () => {
       rmSync(flag());
       await takeAllLooks(page, 'job-instances');
       await page.getByRole('button', { name: /^Rerun.*No space left/ }).click();
+      await page.getByRole('dialog').getByText('On 1 node: web-1').waitFor();
+      await page.getByRole('dialog').getByRole('button', { name: 'Rerun' }).click();
       await expect.poll(() => totalsOf('own')).toMatchObject({ failed: 0, fine: 2 });
       expect(await ask('GET', '/v1/jobs/own')).toMatchObject({ success_count: 2, error_count: 1 });
       await page.locator('.shares a[title*="1 failed"]').click();

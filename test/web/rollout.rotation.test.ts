@@ -42,12 +42,14 @@ describe('a job that runs on several nodes', needsBrowser, () => {
       expect(await barriersOf(page, 'failed nodes')).toEqual([]);
       await takePicture(page, 'rerun-failed');
       await rerun.press('Enter');
+      await page.getByRole('dialog').getByRole('button', { name: 'Rerun' }).click();
       await page.waitForURL('**/ui/jobs/upgrade');
       await expect.poll(async () => (await failedRuns()).length).toBe(2);
       const failedAgain = (await failedRuns()).find((id) => id !== failed);
       await page.goto(`/ui/jobs/upgrade/runs/${failedAgain}`);
       writeFileSync(`${dataDir}/solved`, '');
       await rerun.press('Enter');
+      await page.getByRole('dialog').getByRole('button', { name: 'Rerun' }).click();
       await expect.poll(async () => (await runs()).filter(({ success }) => success).length).toBe(2);
       expect((await runs()).length).toBe(4);
     });

@@ -209,10 +209,10 @@ function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: read
   return { unrepeated, counts: { total, jobs: owing.size } };
 }
 
-function* readNodeErrors(sources: VerdictSources, jobs: readonly OwnedJob[]) {
+function* readNodeErrors(sources: VerdictSources, caller: Caller | null, jobs: readonly OwnedJob[]) {
   const found: ReturnType<typeof nodeErrorsJson>[number][] = [];
   for (const { job } of jobs.slice(0, limits.entriesOfProblem)) {
-    const errors = nodeErrorsJson(sources, job);
+    const errors = nodeErrorsJson(sources, caller, job);
     if (found.push(...errors) === limits.jobsWithNodeErrors) break;
     if (errors.length > 0) yield;
   }
@@ -273,7 +273,7 @@ function* readAccount(
   }
   const { unrepeated, counts } = yield* readUnrepeated(state, problem, jobs);
   const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
-  const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, open) : [];
+  const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, situation.caller, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
     ...head,

@@ -63,15 +63,17 @@ type Repair =
   | { readonly type: 'continuation'; readonly run: Pick<FailedNodes, 'nodes' | 'series' | 'input'> }
   | { readonly type: 'rerun'; readonly planning: TimeSliced<RerunPlan | string> };
 
+const onlyNodes = optional({
+  ...listOf(text),
+  description: 'Only with `per_node`: only these nodes; requires the role operator.',
+});
+
 const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   ...running,
   id: 'runOnFailedNodes',
   summary: 'Repeat the latest work of each node on which it has not succeeded.',
   body: objectOf({
-    nodes: optional({
-      ...listOf(text),
-      description: 'Only with `per_node`: only these nodes; requires the role operator.',
-    }),
+    nodes: onlyNodes,
     anyway: anywayFlag,
   }),
   isBodyOptional: true,
@@ -92,26 +94,37 @@ const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
   id: 'planRunOnFailedNodes',
   summary: 'List the work that would be repeated on the failed nodes, without starting it.',
   access: running.access,
+  body: objectOf({ nodes: onlyNodes }),
+  isBodyOptional: true,
+  invalid: 'run_invalid',
   answers: { 200: ['The plan.', failedNodesPlan] },
   errors: ['job_not_found', 'run_invalid'],
-  handle({ caller, path }, services: Repeating) {
+  handle({ caller, path, body }, services: Repeating) {
     const job = findJobToStart(services, caller, path.job);
     if (job.disabled) refuse('run_invalid', disabledText(job));
     if (job.heartbeat !== null) refuse('run_invalid', `job ${job.name} is a heartbeat, which Carillon doesn't run`);
-    const repair = chooseRepair(services, caller, job, undefined);
-    const opensAt = openingTimeOf(services.rules, job, services.nowMs());
-    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], opens_at: opensAt };
+    const repair = chooseRepair(services, caller, job, chosenNodes(caller, job, body.nodes));
+    const outlook = {
+      followers: followersOf(services, caller, job),
+      opens_at: openingTimeOf(services.rules, job, services.nowMs()),
+    };
+    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], ...outlook };
     return withPlan(services, job, repair.planning, (plan) => ({
       runs: groupByInput(
         plan.steps.filter((step) => jobOfInstance(step.job) === jobOfInstance(job.name)).map(workOfStep),
       ),
       left_out: describePlan(services, job.name, plan),
-      opens_at: opensAt,
+      ...outlook,
     }));
   },
 });
 
 export const failedNodeRoutes = [runOnFailedNodes, planOnFailedNodes];
+
+const followersOf = ({ state }: Repeating, caller: Caller | null, job: JobRecord): readonly string[] =>
+  (job.dependentJobs ?? []).filter(
+    (child) => child.startsWith(caller?.jobs ?? '') && state.job(child)?.disabled === false,
+  );
 
 const disabledText = ({ name }: JobRecord): string => refusalOf(name, because('job_disabled', name)).message;
 

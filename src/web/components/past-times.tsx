@@ -221,8 +221,14 @@ function Plan({ job, count, atOnce, opensAt }: PlanProps) {
       (await request('GET /v1/jobs/{job}', { path: { job: job.name }, query: { runs: 1 }, signal })).body.usual_ms ??
       null,
   );
+  const cycles = Math.ceil(count / atOnce);
+  const { plan: stretched } = usePlan(
+    ['backfill end', job.name, cycles],
+    async (signal) =>
+      (await request('GET /v1/jobs/{job}/backfill', { path: { job: job.name }, query: { cycles }, signal })).body,
+  );
   const followers = job.dependent_jobs ?? [];
-  const tookMs = (usualMs ?? 0) * Math.ceil(count / atOnce);
+  const tookMs = (usualMs ?? 0) * cycles;
   const doneMs = Math.round((Date.now() + tookMs) / minuteMs) * minuteMs;
   return (
     <p>
@@ -231,7 +237,10 @@ function Plan({ job, count, atOnce, opensAt }: PlanProps) {
         {count > 1 && (atOnce === 1 ? ', one after the other' : `, ${atOnce} in parallel`)}
       </b>
       {opensAt !== undefined && `. Waits until ${timeOfDay(opensAt)}, when the hours of the job begin`}
+      {stretched?.ends_at !== undefined && `. Because of hours, they last until about ${timeOfDay(stretched.ends_at)}`}
       {opensAt === undefined &&
+        stretched !== undefined &&
+        stretched.ends_at === undefined &&
         tookMs >= minuteMs &&
         `. Takes about ${roughly(tookMs)}, until around ${timeOfDay(doneMs)}`}
       . Each run receives its original scheduled time. {scheduledDuringBackfill(job.concurrency)}

@@ -18,7 +18,6 @@ type Permission = Pick<RunInput, 'queue' | 'anyway'>;
 
 interface Asked {
   readonly job: string;
-  readonly verb: 'Run' | 'Rerun';
   readonly obstacles: Obstacles;
   readonly notes: readonly string[];
   readonly answer: (permission: Permission | null) => void;
@@ -47,7 +46,7 @@ async function choosePermission(
   const obstacles = obstaclesOf(body, isPerNode, nodes);
   const notes = body.notes.filter((note) => !seenNotes.includes(note));
   if (!hasObstacles(obstacles) && notes.length === 0) return {};
-  return await new Promise((answer) => question.ask({ job, verb: 'Run', obstacles, notes, answer }));
+  return await new Promise((answer) => question.ask({ job, obstacles, notes, answer }));
 }
 
 export const RunNotes = ({ notes }: Pick<Asked, 'notes'>) => notes.map((note) => <p key={note}>{capital(note)}.</p>);
@@ -72,7 +71,7 @@ const describeAnyway = ({ overlaps }: Obstacles): string =>
 export function ObstacleQuestion() {
   const asked = question.useQuestion();
   if (asked === null) return null;
-  const { job, verb, obstacles, notes } = asked;
+  const { job, obstacles, notes } = asked;
   const answer = (permission: Permission | null): void => {
     question.ask(null);
     asked.answer(permission);
@@ -104,13 +103,11 @@ export function ObstacleQuestion() {
       </DialogDescription>
       <RunNotes notes={notes} />
       <dl className="outcomes">
-        <dt>
-          {verb} {start}
-        </dt>
+        <dt>Run {start}</dt>
         <dd>{describeWaiting(obstacles)}</dd>
         {canStartNow && (
           <>
-            <dt>{verb} anyway</dt>
+            <dt>Run anyway</dt>
             <dd>{describeAnyway(obstacles)}</dd>
           </>
         )}
@@ -119,12 +116,12 @@ export function ObstacleQuestion() {
         <DialogDismiss className="button plain">Cancel</DialogDismiss>
         {canStartNow && (
           <button className="button" type="button" onClick={() => answer({ anyway: true })}>
-            {verb} anyway
+            Run anyway
           </button>
         )}
         <button className="button main" type="button" data-autofocus onClick={() => answer({ queue: true })}>
           <Icon name="clock" />
-          {verb} {start}
+          Run {start}
         </button>
       </div>
     </Dialog>
@@ -138,29 +135,4 @@ export async function runAfterAsking(job: string, input: RunInput = {}, options:
   if (permission === null) return null;
   const body = { ...input, ...permission };
   return await request('POST /v1/jobs/{job}/run', { path: { job }, ...(Object.keys(body).length > 0 && { body }) });
-}
-
-/**
- * Repeats the latest work of a job on the nodes where it has not succeeded. Outside the job's hours, the user chooses
- * whether it waits for them. Null if the user has cancelled. `nodes`: the chosen ones, only with `per_node`.
- */
-export async function rerunFailedNodes(job: string, nodes?: readonly string[]) {
-  const permission = await chooseRerunPermission(job);
-  if (permission === null) return null;
-  const body = {
-    ...(nodes !== undefined && { nodes: [...nodes] }),
-    ...(permission.anyway === true && { anyway: true }),
-  };
-  return await request('POST /v1/jobs/{job}/run-failed', {
-    path: { job },
-    ...(Object.keys(body).length > 0 && { body }),
-  });
-}
-
-/** A rerun waits for active runs and for absent nodes by itself, so only the hours leave a choice. */
-async function chooseRerunPermission(job: string): Promise<Permission | null> {
-  const found = await request('GET /v1/jobs/{job}/obstacles', { path: { job } });
-  if (found.body.opens_at === undefined) return {};
-  const obstacles = { opensAt: found.body.opens_at, overlaps: [], awayNodes: [] };
-  return await new Promise((answer) => question.ask({ job, verb: 'Rerun', obstacles, notes: [], answer }));
 }

@@ -12,6 +12,7 @@ import { duration } from '../format/duration.ts';
 import { Jobs } from '../pages/jobs/list/jobs.tsx';
 import { Pauses } from '../pages/pauses/pauses.tsx';
 import { RerunDialog } from '../pages/reruns/dialog.tsx';
+import { FailedNodesDialog } from '../pages/reruns/failed-nodes.tsx';
 import { ErrorBoundary } from './error-boundary.tsx';
 import { OpenNotice, Session } from './session.tsx';
 import { Shortcuts } from './shortcuts.tsx';
@@ -66,6 +67,7 @@ export function App() {
         <Shortcuts />
         <StopRunDialog />
         <RerunDialog />
+        <FailedNodesDialog />
         <ObstacleQuestion />
       </ErrorBoundary>
       <main id="main" tabIndex={-1}>

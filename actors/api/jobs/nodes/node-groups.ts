@@ -28,6 +28,8 @@ import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
 import { failureOfRow } from '../../../../src/state/runs/verdict/evidence.ts';
 import type { Verdict } from '../../../../src/state/runs/verdict/verdict-states.ts';
 import { type VerdictState, verdictStates } from '../../../../src/state/runs/verdict/verdict-states.ts';
+import { actionsOfJob } from '../../access/actions.ts';
+import type { Caller } from '../../access/authentication.ts';
 import { timeOf, timeOrNull } from '../../server/answers.ts';
 
 export const limits = {
@@ -202,6 +204,8 @@ export const jobNodeSchema = named(
   }),
 );
 
+const groupActions = ['rerun', 'run'] as const;
+
 export const nodeGroupSchema = named(
   'NodeGroup',
   objectOf({
@@ -212,6 +216,10 @@ export const nodeGroupSchema = named(
     names: { ...text, description: 'Up to three ranges of names, such as `web[08–12], web20`.' },
     since: { ...nullable(time), description: 'The oldest `since` of the nodes.' },
     last_success: { ...nullable(time), description: 'The oldest last success. Null if a node has none.' },
+    actions: {
+      ...listOf(oneOf(groupActions)),
+      description: 'What the caller can do on just these nodes: repeat their latest work, or start a new run.',
+    },
     example: { ...jobNodeSchema, description: 'The node with the latest result.' },
   }),
 );
@@ -262,11 +270,29 @@ export function jobNodeJson(job: Job, jobNode: JobNode): ValueOf<typeof jobNodeS
 const oldestOf = (times: readonly number[]): WallMs | null =>
   times.length === 0 ? null : wallMs(times.reduce((a, b) => Math.min(a, b)));
 
+const repeatableStates: readonly NodeState[] = ['failed', 'lost', 'stopped', 'missed'];
+
+/** Only with `per_node` can some of the nodes run again without the others. */
+function actionsOfGroup(
+  reads: Pick<StateReads, 'lastKeys'>,
+  caller: Caller | null,
+  job: JobRecord,
+  { state, nodes }: NodeGroup,
+): readonly (typeof groupActions)[number][] {
+  if (job.perNode !== true || !actionsOfJob(caller, job).includes('override')) return [];
+  if (state === 'overdue') return ['run'];
+  // A node still shows its error after its run was dismissed, but nothing is left to repeat.
+  const owesWork = ({ row }: JobNode) => reads.lastKeys('unrepeated', `${jobOnNode(job, row.node)}\0`, 1).length > 0;
+  return repeatableStates.includes(state) && nodes.some(owesWork) ? ['rerun'] : [];
+}
+
 export function nodeGroupJson(
-  reads: Pick<StateReads, 'execution'>,
-  job: Job,
-  { id, state, title, nodes }: NodeGroup,
+  reads: Pick<StateReads, 'execution' | 'lastKeys'>,
+  caller: Caller | null,
+  job: JobRecord,
+  group: NodeGroup,
 ): ValueOf<typeof nodeGroupSchema> {
+  const { id, state, title, nodes } = group;
   const endMsOf = ({ row }: JobNode): number => latestResultOf(row)?.atMs ?? 0;
   const successes = nodes.flatMap(({ row }) => row.lastSuccess?.atMs ?? []);
   const latest = nodes.reduce((later, node) => (endMsOf(node) > endMsOf(later) ? node : later));
@@ -281,6 +307,7 @@ export function nodeGroupJson(
     names: describeNames(nodes.map(({ row }) => row.node)),
     since: timeOrNull(oldestOf(nodes.flatMap(({ sinceMs }) => sinceMs ?? []))),
     last_success: timeOrNull(successes.length < nodes.length ? null : oldestOf(successes)),
+    actions: actionsOfGroup(reads, caller, job, group),
     example: { ...jobNodeJson(job, latest), execution: isStored ? attempt : undefined },
   };
 }

@@ -17,6 +17,7 @@ import { emptyRow, type NodeRow, rowKey } from '../../../../src/state/runs/node-
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
 import { judgeJob, judgeNodesOf, type VerdictSources } from '../../../../src/state/runs/verdict/judge.ts';
+import type { Caller } from '../../access/authentication.ts';
 import type { ClusterMember, ClusterView } from '../../nodes/cluster-view.ts';
 import { isExpected } from '../../nodes/cluster-view.ts';
 import { membersByName } from '../../nodes/member-views.ts';
@@ -141,7 +142,11 @@ export function matchingMembers(job: JobRecord, members: readonly ClusterMember[
 }
 
 /** Returns all errors that a job has on its nodes. Empty if it fails on none, or has no rows. */
-export function nodeErrorsJson(sources: VerdictSources, name: JobName): ValueOf<typeof nodeErrorsSchema> {
+export function nodeErrorsJson(
+  sources: VerdictSources,
+  caller: Caller | null,
+  name: JobName,
+): ValueOf<typeof nodeErrorsSchema> {
   const { state } = sources;
   const { nodes = 0, failing = 0 } = state.get('nodeTotals', name) ?? {};
   const job = failing > 0 && nodes > 1 ? state.job(name) : undefined;
@@ -149,5 +154,5 @@ export function nodeErrorsJson(sources: VerdictSources, name: JobName): ValueOf<
   const failed = rowsOf(state, name).filter(isFailing);
   const describe = nodeReaderOf(sources, job);
   const groups = groupNodes(failed.map((row) => describe(row, null)));
-  return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(state, job, group)) }];
+  return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(state, caller, job, group)) }];
 }

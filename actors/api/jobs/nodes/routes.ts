@@ -95,7 +95,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
   },
   answers: { 200: [`The nodes. Without \`_end\`, the page has up to ${limits.nodesPerPage}.`, jobNodesSchema] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query }, services: Reads) {
+  handle({ path, query, caller }, services: Reads) {
     const { failing, no_success_since: since, q = '', group, _start: start = 0 } = query;
     const job = findJob(services, path.job);
     const sinceMs = since === undefined ? Number.POSITIVE_INFINITY : readPastTime(services, 'no_success_since', since);
@@ -113,7 +113,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
         per_node: job.perNode === true,
         totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
         trouble: troubleOf(all),
-        groups: groups.map((one) => nodeGroupJson(services.state, job, one)),
+        groups: groups.map((one) => nodeGroupJson(services.state, caller, job, one)),
         total: selected.length,
         nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),
       };

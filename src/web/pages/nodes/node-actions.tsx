@@ -41,7 +41,7 @@ export function rowActionOf(action: NodeAction, node: string, onDone: () => void
   const removal = (words: string) => ({
     verb: 'Remove',
     isExpected: true,
-    question: <LostJobs node={node}>{words}</LostJobs>,
+    question: <RemovalQuestion node={node}>{words}</RemovalQuestion>,
   });
   const all: Readonly<Record<NodeAction, Omit<RowAction, 'route'>>> = {
     // It needs no confirmation, because another click undoes it.
@@ -129,16 +129,50 @@ const useDrainPlan = (node: string) =>
     async (signal) => (await request('GET /v1/members/{node}/drain', { path: { node }, signal })).body,
   );
 
-/** Says what an action does, and warns about jobs that only this node can run. */
-function LostJobs({ node, children }: { readonly node: string; readonly children: string }) {
+interface QuestionProps {
+  readonly node: string;
+  /** What the action does. */
+  readonly children: string;
+}
+
+function LostJobs({ node, children }: QuestionProps) {
   return (
     <>
       <p>{children}</p>
-      <Consequences of={useDrainPlan(node)}>
-        {(plan) => {
-          const lost = describeLostJobs(plan);
-          return lost && <Notice title={lost.title}>{lost.names}</Notice>;
-        }}
+      <Consequences of={useDrainPlan(node)}>{(plan) => <LostJobsNotice plan={plan} />}</Consequences>
+    </>
+  );
+}
+
+function LostJobsNotice({ plan }: { readonly plan: Parameters<typeof describeLostJobs>[0] }) {
+  const lost = describeLostJobs(plan);
+  return lost && <Notice title={lost.title}>{lost.names}</Notice>;
+}
+
+/** Also names the work that the node would leave undone. */
+function RemovalQuestion({ node, children }: QuestionProps) {
+  const asked = usePlan(['removal', node], async (signal) => {
+    const [drain, work] = await Promise.all([
+      request('GET /v1/members/{node}/drain', { path: { node }, signal }),
+      request('GET /v1/members/{node}/work', { path: { node }, signal }),
+    ]);
+    return { lost: drain.body, owed: work.body.owed };
+  });
+  return (
+    <>
+      <p>{children}</p>
+      <Consequences of={asked}>
+        {({ lost, owed }) => (
+          <>
+            <LostJobsNotice plan={lost} />
+            {owed.total > 0 && (
+              <Notice title={`${countText(owed.total, 'run')} not done:`}>
+                {[...new Set(owed.rows.map(({ job }) => job))].join(', ')}. After the removal, work that no other node
+                can do is no longer listed.
+              </Notice>
+            )}
+          </>
+        )}
       </Consequences>
     </>
   );

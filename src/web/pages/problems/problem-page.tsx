@@ -1,7 +1,6 @@
 import { type ReactNode, useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
-import { allows } from '../../api/offers.ts';
 import { attentionRows } from '../../api/server-limits.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
@@ -9,7 +8,7 @@ import { Notice } from '../../components/notice.tsx';
 import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { chainPath, definingJob, jobPath, runPath } from '../../format/job-state.ts';
+import { chainPath, jobPath, runPath } from '../../format/job-state.ts';
 import { plainError } from '../../format/plain-error.ts';
 import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
@@ -130,12 +129,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
         <div className="stack">
           {problem.node_errors?.map(({ job, groups }) => (
             <Section key={job} title={`Errors of ${job}`}>
-              <NodeGroups
-                job={job}
-                groups={groups}
-                query={{ failing: true }}
-                mayRerun={groups[0]?.example.job !== job && hasRepeatableRun(unrepeated, job)}
-              />
+              <NodeGroups job={job} groups={groups} query={{ failing: true }} />
             </Section>
           ))}
           {log !== null && (
@@ -362,7 +356,3 @@ function effectOf({
   ];
   return sentences.filter((sentence) => sentence !== false).join(' ');
 }
-
-/** A node still shows its error after its run was dismissed, but nothing is left to repeat. */
-const hasRepeatableRun = ({ runs }: ProblemAccount['not_repeated'], job: string): boolean =>
-  runs.some((run) => definingJob(run.job) === job && allows(run, 'rerun'));

@@ -1,9 +1,8 @@
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
-import { rerunFailedNodes } from '../../components/run-obstacles.tsx';
 import type { Problem } from '../../format/problem.ts';
-import { type Asked, rerunOrAsk } from '../reruns/start.ts';
+import { type Asked, failedNodesDialog, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
 
 /** The runs of a problem that are not done. */
@@ -27,13 +26,9 @@ export async function rerunJobs(cause: Cause, owner: string, { all, total, jobs,
   const { job_count: count, latest, state } = cause;
   if (total > 1 && jobs <= rerunSteps) await rerunOrAsk(all);
   else if (count > 1) await rerunOrAsk({ runs: await loadIdleJobs(cause, owner) });
-  else if (state === 'partially_failed' && !(await hasParents(latest.job))) await rerunFailedNodes(latest.job);
+  else if (state === 'partially_failed') failedNodesDialog.ask({ job: latest.job });
   else await rerunOrAsk({ runs: total === 1 ? runs : [latest] });
 }
-
-/** Only a rerun passes the values of the parents again. A new run on the failed nodes doesn't. */
-const hasParents = async (job: string): Promise<boolean> =>
-  (await request('GET /v1/jobs/{job}', { path: { job } })).body.parent_job !== '';
 
 /**
  * Loads the jobs with this problem that aren't running, as many as one response of the API can contain.

@@ -38,3 +38,16 @@ export function ClosedJobs({ closed, isAnyway, setAnyway }: Props) {
     </Notice>
   );
 }
+
+/** Names the chain that ends last, if hours stretch the rerun. */
+export function StretchedEnd({ plan }: { readonly plan: Plan | undefined }) {
+  const [last] = (plan?.jobs ?? [])
+    .flatMap(({ job, ends_at: at }) => (at === undefined ? [] : { job, endsMs: Date.parse(at) }))
+    .sort((a, b) => b.endsMs - a.endsMs);
+  if (last === undefined) return null;
+  return (
+    <p>
+      Because of hours, the cycles of {last.job} last until about {timeOfDay(last.endsMs)}.
+    </p>
+  );
+}

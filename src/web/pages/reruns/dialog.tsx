@@ -11,7 +11,7 @@ import { useAttempt } from '../../components/use-attempt.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { definingJob } from '../../format/job-state.ts';
 import { timeOfDay, withLocalTimes } from '../../format/time-of-day.ts';
-import { ClosedJobs, closedJobsOf } from './closed-jobs.tsx';
+import { ClosedJobs, closedJobsOf, StretchedEnd } from './closed-jobs.tsx';
 import { detailsOf, followingText, limitedTo, type PlanRow, rowsOf, summaryOf } from './plan-rows.ts';
 import { type PlanSum, runsByJob, sumOf } from './plan-sum.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
@@ -133,6 +133,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
       )}
       {sum !== null && <Total sum={sum} closed={isAnyway ? [] : closed} />}
       <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
+      {!isAnyway && <StretchedEnd plan={plan} />}
       <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
       <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">

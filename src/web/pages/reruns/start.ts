@@ -38,7 +38,16 @@ export interface Unrepeated {
 export type Asked = Chosen | Unrepeated;
 export type Plan = Operations['POST /v1/reruns/plan']['answer'];
 
+/** The latest work of a job on the nodes where it has not succeeded. */
+export interface FailedNodes {
+  readonly job: string;
+  /** The chosen ones, only with `per_node`. */
+  readonly nodes?: readonly string[];
+  readonly onStarted?: () => void;
+}
+
 export const dialog = createQuestion<Asked>();
+export const failedNodesDialog = createQuestion<FailedNodes>();
 /** The ID of the latest rerun that the dialog has started. */
 export const started = createQuestion<number>();
 

@@ -77,7 +77,7 @@ export function Status(props: Props) {
         </div>
         <div className="do">
           {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
-          {hasFailingNodes && <RerunFailing nodes={nodes} hasParents={job.parent_job !== ''} />}
+          {hasFailingNodes && <RerunFailing job={job.name} />}
           {!hasFailingNodes && undone && <Repair job={job} undone={undone} />}
         </div>
         {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}

@@ -3,13 +3,10 @@ import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
-import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
-import { rerunFailedNodes } from '../../../components/run-obstacles.tsx';
 import { State } from '../../../components/state.tsx';
 import { StopButton } from '../../../components/stop-run.tsx';
-import { useAttempt } from '../../../components/use-attempt.ts';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
@@ -20,6 +17,7 @@ import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { useProblems } from '../../problems/count.tsx';
 import { othersOf } from '../../problems/words.ts';
+import { failedNodesDialog } from '../../reruns/start.ts';
 import { RunHead } from './head.tsx';
 import { LogView } from './log-view.tsx';
 import { lastGood, RunEnd, type RunProps } from './outcome.tsx';
@@ -156,26 +154,16 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
 function Again({ run, runs }: RunProps) {
   const { id, job_name: job } = run;
   const [, navigate] = useLocation();
-  const { attempt, error, isBusy } = useAttempt();
   const whole = useWholeRun(run);
-  // Only a rerun passes the values of the parents again.
-  const hasFailedNodes = whole?.failed_nodes !== undefined && run.cause !== 'parent';
-  const onFailedNodes = async () => (await rerunFailedNodes(job)) !== null && navigate(jobPath(job));
+  const onFailedNodes = () => failedNodesDialog.ask({ job, onStarted: () => navigate(jobPath(job)) });
   return (
     <>
       <RerunRun run={run} className="button main" />
-      {hasFailedNodes && (
-        <ActionButton
-          of={whole}
-          action="rerun"
-          className="button"
-          disabled={isBusy}
-          onClick={() => attempt(onFailedNodes)}
-        >
+      {whole?.failed_nodes !== undefined && (
+        <ActionButton of={whole} action="rerun" className="button" onClick={onFailedNodes}>
           Rerun on failed nodes
         </ActionButton>
       )}
-      <Problem error={error} />
       <ActionButton
         job={job}
         action="run"

@@ -46,7 +46,7 @@ export function NodeTable({ job }: { readonly job: string }) {
         <SearchField label="Find a node" placeholder="Find a node" value={search} onChange={(find) => set({ find })} />
       </div>
       {answer !== undefined && answer.body.total > 0 && (
-        <NodeGroups job={job} groups={answer.body.groups} query={query} mayRerun={answer.body.per_node} />
+        <NodeGroups job={job} groups={answer.body.groups} query={query} />
       )}
       {answer?.body.total === 0 && <p className="quiet foot">No node matches.</p>}
       <Problem error={error?.message ?? null} />
@@ -59,8 +59,6 @@ interface GroupsProps {
   readonly groups: readonly NodeGroup[];
   /** The filters with which the groups were loaded. */
   readonly query: NodeQuery;
-  /** Only with `per_node` can some of the failed nodes run again without the others. */
-  readonly mayRerun: boolean;
 }
 
 export function NodeGroups({ groups, ...others }: GroupsProps) {
@@ -85,7 +83,7 @@ export function NodeGroups({ groups, ...others }: GroupsProps) {
 
 type GroupProps = Omit<GroupsProps, 'groups'> & { readonly group: NodeGroup };
 
-function Group({ job, group, query, mayRerun }: GroupProps) {
+function Group({ job, group, query }: GroupProps) {
   const { id, state, title, count, names, since, last_success: success } = group;
   const [isChosen, setChosen] = useState<boolean | null>(null);
   const { attempt, error, isBusy } = useAttempt();
@@ -114,17 +112,19 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
           {success === null ? state !== 'new' && <State state="never" label="Never" /> : minuteWords(success)}
         </td>
         <td className="act">
-          {mayRerun && ['failed', 'lost', 'overdue', 'stopped', 'missed'].includes(state) && (
+          {group.actions.map((action) => (
             <ActionButton
-              job={job}
-              action="override"
+              key={action}
+              of={group}
+              action={action}
               className="button"
               disabled={isBusy}
-              onClick={() => attempt(() => runOnNodes(job, ofGroup, state === 'overdue' ? 'run' : 'run-failed'))}
+              onClick={() => attempt(() => runOnNodes(job, ofGroup, action))}
             >
-              Rerun<span className="only-reader">: {title}</span>
+              {action === 'run' ? 'Run now' : 'Rerun'}
+              <span className="only-reader">: {title}</span>
             </ActionButton>
-          )}
+          ))}
           {(state === 'away' || state === 'cordoned') && (
             <Link className="button plain" href="/nodes">
               View nodes

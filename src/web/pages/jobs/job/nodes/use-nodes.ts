@@ -1,11 +1,11 @@
-import type { JobNode, JobNodes, Operations } from '../../../../../../dist/api-types.d.ts';
+import type { JobNode, JobNodes, NodeGroup, Operations } from '../../../../../../dist/api-types.d.ts';
 import { isInstanceName } from '../../../../../state/jobs/instances/names.ts';
 import { request } from '../../../../api/client.ts';
 import { type LiveQuery, useLiveQuery } from '../../../../api/live.ts';
-import { rerunFailedNodes, runAfterAsking } from '../../../../components/run-obstacles.tsx';
+import { runAfterAsking } from '../../../../components/run-obstacles.tsx';
 import { jobPath } from '../../../../format/job-state.ts';
 import type { StateName } from '../../../../format/states.ts';
-import { started } from '../../../reruns/start.ts';
+import { failedNodesDialog, started } from '../../../reruns/start.ts';
 
 export type NodeQuery = NonNullable<Operations['GET /v1/jobs/{job}/nodes']['query']>;
 
@@ -45,22 +45,16 @@ export const shownNodeStates = {
 export const historyPath = ({ job, node }: Pick<JobNode, 'job' | 'node'>): string =>
   isInstanceName(job) ? jobPath(job) : `${jobPath(job)}?node=${encodeURIComponent(node)}`;
 
-/** Repeats the latest work of a job with `per_node`, or starts a new run, on the selected nodes that are up, and shows the progress. */
-export async function runOnNodes(
-  job: string,
-  query: NodeQuery,
-  how: 'run-failed' | 'run' = 'run-failed',
-): Promise<void> {
-  const path = { job };
+/** Asks whether to repeat the latest work of a job with `per_node`, or to start a new run, on the selected nodes. */
+export async function runOnNodes(job: string, query: NodeQuery, action: NodeGroup['actions'][number]): Promise<void> {
   const { body } = await request('GET /v1/jobs/{job}/nodes', {
-    path,
+    path: { job },
     query: { ...query, _end: Number.MAX_SAFE_INTEGER },
   });
-  const nodes = body.nodes.filter(({ absence }) => absence === undefined).map(({ node }) => node);
-  if (nodes.length === 0)
-    throw new Error(body.total === 0 ? 'No node has this result any more.' : 'These nodes are away or cordoned.');
-  const response =
-    how === 'run' ? await runAfterAsking(job, { nodes }, { isPerNode: true }) : await rerunFailedNodes(job, nodes);
+  const nodes = body.nodes.map(({ node }) => node);
+  if (nodes.length === 0) throw new Error('No node has this result any more.');
+  if (action === 'rerun') return failedNodesDialog.ask({ job, nodes });
+  const response = await runAfterAsking(job, { nodes }, { isPerNode: true });
   const rerun = response?.headers.get('Carillon-Rerun');
   if (rerun) started.ask(Number(rerun));
 }

@@ -1,0 +1,85 @@
+import { Dialog, DialogDismiss } from '@ariakit/react';
+import { useState } from 'react';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { describeNames } from '../../../encoding/name-ranges.ts';
+import { request } from '../../api/client.ts';
+import { usePlan } from '../../api/plans.ts';
+import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
+import { Notice } from '../../components/notice.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { capital, countText, pairTexts } from '../../format/formats.ts';
+import { ClosedJobs } from './closed-jobs.tsx';
+import { type FailedNodes, failedNodesDialog, started } from './start.ts';
+
+type Plan = Operations['POST /v1/jobs/{job}/run-failed/plan']['answer'];
+
+/** Asks before the latest work of a job is repeated on the nodes where it has not succeeded. */
+export function FailedNodesDialog() {
+  const asked = failedNodesDialog.useQuestion();
+  return asked && <Question {...asked} />;
+}
+
+function Question({ job, nodes, onStarted }: FailedNodes) {
+  const [isAnyway, setAnyway] = useState(false);
+  const { attempt, error: refusal, isBusy } = useAttempt();
+  const path = { job };
+  const chosen = nodes === undefined ? {} : { nodes: [...nodes] };
+  const { plan, error } = usePlan(
+    ['failed nodes', job, nodes],
+    async (signal) => (await request('POST /v1/jobs/{job}/run-failed/plan', { path, body: chosen, signal })).body,
+  );
+  const close = (): void => failedNodesDialog.ask(null);
+  const submit = async (): Promise<void> => {
+    const body = { ...chosen, ...(isAnyway && { anyway: true }) };
+    const { headers } = await request('POST /v1/jobs/{job}/run-failed', { path, body });
+    close();
+    const rerun = headers.get('Carillon-Rerun');
+    if (rerun !== null) started.ask(Number(rerun));
+    onStarted?.();
+  };
+  const closed = plan?.opens_at === undefined ? [] : [{ job, opensMs: Date.parse(plan.opens_at) }];
+  return (
+    <Dialog className="dialog" open onClose={close} backdrop={<div className="backdrop" />}>
+      <DialogTitle>Rerun {job} on failed nodes?</DialogTitle>
+      {plan === undefined ? error === null && <p className="quiet">Checking…</p> : <PlannedWork plan={plan} />}
+      <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
+      <Problem error={refusal ?? error?.message ?? null} />
+      <div className="dialog-buttons">
+        <DialogDismiss className="button plain">Cancel</DialogDismiss>
+        <button
+          className="button main"
+          type="button"
+          disabled={isBusy || plan === undefined}
+          onClick={() => attempt(submit)}
+        >
+          Rerun
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+const PlannedWork = ({ plan: { runs, followers, left_out: leftOut } }: { readonly plan: Plan }) => (
+  <>
+    <ul aria-label="Work to repeat">
+      {runs.map(describeWork).map((line) => (
+        <li key={line}>{line}</li>
+      ))}
+    </ul>
+    {followers.length > 0 && <p>When its work is done, the chain continues with {followers.join(', ')}.</p>}
+    {leftOut.map((sentence) => (
+      <Notice key={sentence}>{capital(sentence)}.</Notice>
+    ))}
+  </>
+);
+
+function describeWork({ nodes, input: { params = {}, command, env } }: Plan['runs'][number]): string {
+  const where =
+    nodes.length === 0 ? 'On a matching node' : `On ${countText(nodes.length, 'node')}: ${describeNames(nodes)}`;
+  const values = [
+    ...pairTexts(params),
+    ...(command === undefined ? [] : [`the command ${command}`]),
+    ...(env === undefined ? [] : [`the environment ${env}`]),
+  ];
+  return values.length === 0 ? where : `${where}, with ${values.join(', ')}`;
+}
