@@ -30,6 +30,9 @@ const readTexts = `[...document.querySelectorAll('body *')]
   .map((text) => text.trim())
   .filter((text) => /\\w/.test(text))`;
 
+/** A page may repeat a request before it reports the failure. */
+const NAMING_MS = 10_000;
+
 const textsOf = (page: Page) => page.evaluate<readonly string[]>(readTexts);
 
 /** Numbers must be whole words. */
@@ -95,6 +98,10 @@ async function tryWithout(
   const whileDelayed = await untrue('is delayed');
   failure.dispatchEvent(new Event('done'));
   const afterFailure = await untrue('fails');
-  const isNamed = (await page.getByText('Broken on purpose').count()) > 0;
+  const named = page.getByText('Broken on purpose').first().waitFor({ state: 'attached', timeout: NAMING_MS });
+  const isNamed = await named.then(
+    () => true,
+    () => false,
+  );
   return [...whileDelayed, ...afterFailure, ...(isNamed ? [] : ['fails without a word'])];
 }

@@ -96,10 +96,10 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
 
   it('says what is not done before it is deleted', async () => {
     await createFailed('dunning');
-    await visit('/ui/jobs/dunning', async (page) => {
+    await visit('/ui/jobs/dunning-receipt', async (page) => {
       await page.locator('.job-head').getByRole('button', { name: /^More/ }).click();
       await page.getByRole('menuitem', { name: /^Delete/ }).click();
-      await page.getByRole('dialog').getByText('dunning has 1 run not done.').waitFor();
+      await page.getByRole('dialog').getByText('dunning-receipt has 1 run not done.').waitFor();
       await takePicture(page, 'repair-delete');
     });
   });

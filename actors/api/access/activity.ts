@@ -200,7 +200,8 @@ function recordEntry(question: Question, record: AuditRecord, changes: RequestCh
   const mayMatch = matches(`${who} ${from} ${entry.text} created changed ${job}`);
   const isChange = job !== undefined && mayMatch && changeActions.has(action) && (isAdmin || isListed(caller, job));
   const change = isChange ? changes.take(job, record) : null;
-  if (job === undefined || change === null) return isAdmin ? entry : null;
+  const isVisibleRename = action === 'job_renamed' && job !== undefined && isListed(caller, job);
+  if (job === undefined || change === null) return isAdmin || isVisibleRename ? entry : null;
   const words = action === 'job_set' ? textOf({ action: `job_${change.type}`, about }) : entry.text;
   return { ...entry, text: words, ...changeFields(question, change) };
 }

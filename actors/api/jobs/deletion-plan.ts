@@ -29,6 +29,7 @@ const planDeletion = route('POST /v1/deletion-plans', {
           job: text,
           not_done: count,
           children: { ...listOf(text), description: 'They prevent the deletion.' },
+          hidden_children: { ...count, description: 'Number of further children, which you may not see.' },
         }),
       ),
     ],
@@ -38,11 +39,14 @@ const planDeletion = route('POST /v1/deletion-plans', {
     const describe = (name: string) => {
       const job = isJobName(name) && mayAccessJob(caller, name) ? state.job(name) : undefined;
       if (job === undefined) return [];
-      const children = childrenOf(state, job)
-        .map((child) => child.name)
-        .filter((child) => !deleted.has(child) && mayAccessJob(caller, child));
+      const all = childrenOf(state, job).map((child) => child.name);
+      const visible = all.filter((child) => mayAccessJob(caller, child));
+      const children = visible.filter((child) => !deleted.has(child));
+      const hidden = all.length - visible.length;
       const notDone = countUndoneRuns(state, job) + job.heldDeliveries;
-      return notDone + children.length === 0 ? [] : [{ job: name, not_done: notDone, children }];
+      return notDone + children.length + hidden === 0
+        ? []
+        : [{ job: name, not_done: notDone, children, hidden_children: hidden }];
     };
     return ({ answer }) =>
       runInSlices(mapInSlices(deleted, JOBS_PER_SLICE, describe), after, (jobs) => answer(jobs.flat()));

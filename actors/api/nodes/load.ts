@@ -44,7 +44,7 @@ export const nodeLoadSchema = named(
     recent: optional({
       ...objectOf({ ended: count, failed: count }),
       description:
-        'With `recent`: how many of the latest attempts of all nodes ended on this node, and how many of these did not succeed.',
+        'With `recent`: how many of the latest attempts of all nodes ended on this node, and how many of these failed or were lost.',
     }),
   }),
 );
@@ -63,7 +63,7 @@ function recentRuns(services: EndReads, done: (runs: ReadonlyMap<NodeName, Recen
       const of = runs.get(node) ?? { ended: 0, failed: 0 };
       runs.set(node, of);
       of.ended += 1;
-      if (!hasSucceeded(execution)) of.failed += 1;
+      if (!hasSucceeded(execution) && execution.stop === null) of.failed += 1;
     }
     done(runs);
   });

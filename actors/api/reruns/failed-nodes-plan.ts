@@ -13,7 +13,6 @@ const nodeGroup = objectOf({
 
 export const failedNodesPlan = objectOf({
   runs: { ...listOf(nodeGroup), description: 'The work to repeat. Nodes with the same input share an entry.' },
-  followers: { ...listOf(text), description: 'The children of the job, which follow when its work is done.' },
   left_out: { ...listOf(text), description: "Sentences about work that can't be repeated now." },
   opens_at: optional({ ...time, description: "If the job's `hours` are closed: when they open." }),
 });

@@ -1,6 +1,7 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { wallNsOf } from '../../../src/common/units.ts';
 import {
+  count,
   flag,
   listOf,
   objectOf,
@@ -64,6 +65,7 @@ const markedStep = objectOf({
     ),
     description: 'The jobs with which the chain continues.',
   },
+  hidden_steps: { ...count, description: 'Number of further such jobs, which you may not see.' },
   done: { ...flag, description: 'False after `dry_run`.' },
 });
 
@@ -106,8 +108,9 @@ const markDone = route('POST /v1/jobs/:job/done', {
     const isForgotten = runsOfWork(state, job.name, purpose).length === 0 && !isOutstanding(state, job, purpose);
     if (isForgotten && new StoredOutcomes(state, job.name, rules).of(purpose.forMs)?.kind === 'succeeded')
       refuse('step_conflict', `${job.name} has already succeeded for this cycle`);
-    const next = nextSteps(services, job).filter((child) => mayAccessJob(caller, child.job));
-    const shown = { job: job.name, for: localTime, values, next };
+    const all = nextSteps(services, job);
+    const next = all.filter((child) => mayAccessJob(caller, child.job));
+    const shown = { job: job.name, for: localTime, values, next, hidden_steps: all.length - next.length };
     if (body.dry_run === true) return { ...shown, done: false };
     const command = { type: 'markDone', nowNs: wallNsOf(nowMs()), job: job.name, purpose, follows, values } as const;
     return ({ whenDone }) =>

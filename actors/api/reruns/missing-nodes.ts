@@ -1,10 +1,13 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
-import { hasNode, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
+import type { NodeName } from '../../../src/common/units.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
+import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { hasNode, liveTags, noNodeReason, type TaggedNode } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import type { RerunPlan } from '../../../src/state/reruns/plan.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { Services } from '../server/services.ts';
+import { workOfStep } from './failed-nodes-plan.ts';
 
 /** Reading this many jobs takes a few milliseconds. */
 const JOBS_PER_SLICE = 100;
@@ -26,8 +29,23 @@ export function* notesOnMissingNodes(
     if (first !== undefined) first.others += 1;
     else found.set(jobOfInstance(name), { job: name, reason: noNodeReason(job, live) ?? '', others: 0 });
   }
-  return [...found.values()].map(({ job, reason, others }) => {
+  const withoutNode = [...found.values()].map(({ job, reason, others }) => {
     const rest = others === 0 ? '' : ` (${others + 1} instances lack their nodes)`;
     return { job, message: `can't start at the moment: ${reason}${rest}` };
   });
+  const others = steps.filter(({ job }) => isVisible(job) && !isInstanceName(job) && !found.has(job));
+  return [...withoutNode, ...notesOnCordonedParts(cluster.regionMembers(), others)];
+}
+
+/** Other nodes of the job may be available, but they can't do the part of a cordoned one. */
+function notesOnCordonedParts(members: readonly TaggedNode[], steps: RerunPlan['steps']) {
+  const cordoned = new Set(members.filter(({ cordon }) => cordon !== undefined).map(({ name }) => name));
+  const nodesByJob = new Map<string, Set<NodeName>>();
+  for (const step of cordoned.size === 0 ? [] : steps)
+    for (const node of workOfStep(step).nodes.filter((one) => cordoned.has(one)))
+      nodesByJob.set(step.job, (nodesByJob.get(step.job) ?? new Set<NodeName>()).add(node));
+  return [...nodesByJob].map(([job, nodes]) => ({
+    job,
+    message: `can't start on ${describeNames([...nodes])} at the moment: uncordon ${nodes.size === 1 ? 'it' : 'them'} first`,
+  }));
 }

@@ -104,27 +104,19 @@ const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
     if (job.disabled) refuse('run_invalid', disabledText(job));
     if (job.heartbeat !== null) refuse('run_invalid', `job ${job.name} is a heartbeat, which Carillon doesn't run`);
     const repair = chooseRepair(services, caller, job, chosenNodes(caller, job, body.nodes));
-    const outlook = {
-      followers: followersOf(services, caller, job),
-      opens_at: openingTimeOf(services.rules, job, services.nowMs()),
-    };
-    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], ...outlook };
+    const opensAt = openingTimeOf(services.rules, job, services.nowMs());
+    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], opens_at: opensAt };
     return withPlan(services, job, repair.planning, (plan) => ({
       runs: groupByInput(
         plan.steps.filter((step) => jobOfInstance(step.job) === jobOfInstance(job.name)).map(workOfStep),
       ),
       left_out: describePlan(services, job.name, plan),
-      ...outlook,
+      opens_at: opensAt,
     }));
   },
 });
 
 export const failedNodeRoutes = [runOnFailedNodes, planOnFailedNodes];
-
-const followersOf = ({ state }: Repeating, caller: Caller | null, job: JobRecord): readonly string[] =>
-  (job.dependentJobs ?? []).filter(
-    (child) => child.startsWith(caller?.jobs ?? '') && state.job(child)?.disabled === false,
-  );
 
 const disabledText = ({ name }: JobRecord): string => refusalOf(name, because('job_disabled', name)).message;
 

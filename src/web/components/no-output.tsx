@@ -22,7 +22,12 @@ export function NoOutput({ job, output: { page, error }, isRunning, startedMs }:
   if (isRunning && nowMs - startedMs > PATIENCE_MS) return <NoOutputYet job={job} />;
   // While the execution is running, its node may not have sent any output yet.
   if (isRunning) return null;
-  if (page === null) return error === null ? null : <p className="output-note failed">{error}</p>;
+  if (page === null)
+    return error === null ? null : (
+      <p className="output-note failed" role="alert">
+        {error}
+      </p>
+    );
   return <p className="output-note quiet">No output</p>;
 }
 

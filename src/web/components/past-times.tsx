@@ -13,6 +13,7 @@ import { backfillWords, scheduledDuringBackfill } from '../format/waiting.ts';
 import { jobZone } from '../format/zone.ts';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { dueWords, ZoneWords } from './due-times.tsx';
+import { FollowingJobs } from './following-jobs.tsx';
 import { Icon } from './icon.tsx';
 import { ParamRulesFields } from './param-rules.tsx';
 import { Segments } from './segments.tsx';
@@ -227,7 +228,6 @@ function Plan({ job, count, atOnce, opensAt }: PlanProps) {
     async (signal) =>
       (await request('GET /v1/jobs/{job}/backfill', { path: { job: job.name }, query: { cycles }, signal })).body,
   );
-  const followers = job.dependent_jobs ?? [];
   const tookMs = (usualMs ?? 0) * cycles;
   const doneMs = Math.round((Date.now() + tookMs) / minuteMs) * minuteMs;
   return (
@@ -243,8 +243,8 @@ function Plan({ job, count, atOnce, opensAt }: PlanProps) {
         stretched.ends_at === undefined &&
         tookMs >= minuteMs &&
         `. Takes about ${roughly(tookMs)}, until around ${timeOfDay(doneMs)}`}
-      . Each run receives its original scheduled time. {scheduledDuringBackfill(job.concurrency)}
-      {followers.length > 0 && ` The jobs that follow it run too: ${followers.join(', ')}.`}
+      . Each run receives its original scheduled time. {scheduledDuringBackfill(job.concurrency)}{' '}
+      <FollowingJobs job={job.name} />
     </p>
   );
 }

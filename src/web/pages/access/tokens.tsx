@@ -70,6 +70,7 @@ export function Tokens() {
       {isAdding && (
         <FormDialog
           title="New token"
+          {...(rows.length === 0 && { about: firstTokenWords })}
           label="Create token"
           fields={[
             { name: 'name', label: 'Name', hint: 'Name of the person or program' },
@@ -97,6 +98,9 @@ export function Tokens() {
     </>
   );
 }
+
+const firstTokenWords =
+  'From the first token on, each browser and program needs a token or a login. You stay logged in.';
 
 const soonMs = 14 * 86_400_000;
 const usualLifeMs = 365 * 86_400_000;

@@ -13,7 +13,7 @@ export function DefaultRecipients() {
   const mayChange = useMay('PUT /v1/settings');
   const renew = useRenewChannels();
   const { attempt, error } = useAttempt();
-  if (recipients === undefined) return null;
+  if (recipients === undefined || mayChange === undefined) return null;
   // Only the difference is applied, because someone else may have changed the list since it was loaded.
   const save = (next: readonly string[]): void => {
     const removed = recipients.filter((to) => !next.includes(to));

@@ -55,7 +55,9 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   } = problem;
   const asked = useAskedFor({ problem: problem.id });
   const repeatable = useNotRepeated({ problem: problem.id }, 0).answer?.body.repeatable ?? unrepeated.total;
-  const blockedRuns = useBlockedRuns(problem);
+  const knownBlockedRuns = useBlockedRuns(problem);
+  const isCounted = knownBlockedRuns !== undefined;
+  const blockedRuns = knownBlockedRuns ?? 0;
   const total = unrepeated.total + blockedRuns;
   const work = { ...unrepeated, all: asked, total, repeatable: repeatable === 0 ? 0 : repeatable + blockedRuns };
   const renew = useRenewProblems();
@@ -74,8 +76,10 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
           )}
           {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
           {runbooks.length === 1 && runbooks[0] !== undefined && <Runbook url={runbooks[0].runbook} label="Runbook" />}
-          {cause !== null && <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />}
-          {repeatable > 0 && (cause === null || !isSolvedByRerun(cause)) && (
+          {isCounted && cause !== null && (
+            <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />
+          )}
+          {isCounted && repeatable > 0 && (cause === null || !isSolvedByRerun(cause)) && (
             <RerunButton asked={asked} className="button">
               Rerun {countText(total, 'run')}
             </RerunButton>
@@ -108,7 +112,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             ) : (
               <SharedOutage {...problem.shared_outage} />
             )}
-            {count > 0 && <p>{missingWorkOf(total, blockedRuns)}</p>}
+            {isCounted && count > 0 && <p>{missingWorkOf(total, blockedRuns)}</p>}
             {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
             {refusal !== '' && (
               <p className="refused" role="alert">
@@ -142,7 +146,9 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               </div>
             </Section>
           )}
-          <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} blockedRuns={blockedRuns} />
+          {isCounted && (
+            <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} blockedRuns={blockedRuns} />
+          )}
           {jobs.length > 0 && (
             <Section
               title="Jobs"
@@ -206,10 +212,10 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
 }
 
 /** Returns the number of runs of later jobs that wait for the problem. Its rows on Problems and its rerun count them too. */
-function useBlockedRuns({ id, not_repeated: { total } }: ProblemAccount): number {
-  const rows = useAttention('', attentionRows, 2_000).answer?.body.rows ?? [];
+function useBlockedRuns({ id, not_repeated: { total } }: ProblemAccount): number | undefined {
+  const rows = useAttention('', attentionRows, 2_000).answer?.body.rows;
   if (total === 0) return 0;
-  return rows.filter(({ cause }) => cause?.id === id).reduce((sum, row) => sum + row.blocked_runs, 0);
+  return rows?.filter(({ cause }) => cause?.id === id).reduce((sum, row) => sum + row.blocked_runs, 0);
 }
 
 const SharedOutage = ({ problem, nodes, job, job_count: count }: NonNullable<ProblemAccount['shared_outage']>) => (

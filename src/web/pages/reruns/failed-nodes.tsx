@@ -5,6 +5,7 @@ import { describeNames } from '../../../encoding/name-ranges.ts';
 import { request } from '../../api/client.ts';
 import { usePlan } from '../../api/plans.ts';
 import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
+import { FollowingJobs } from '../../components/following-jobs.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, pairTexts } from '../../format/formats.ts';
@@ -41,7 +42,11 @@ function Question({ job, nodes, onStarted }: FailedNodes) {
   return (
     <Dialog className="dialog" open onClose={close} backdrop={<div className="backdrop" />}>
       <DialogTitle>Rerun {job} on failed nodes?</DialogTitle>
-      {plan === undefined ? error === null && <p className="quiet">Checking…</p> : <PlannedWork plan={plan} />}
+      {plan === undefined ? (
+        error === null && <p className="quiet">Checking…</p>
+      ) : (
+        <PlannedWork job={job} plan={plan} />
+      )}
       <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
       <Problem error={refusal ?? error?.message ?? null} />
       <div className="dialog-buttons">
@@ -59,14 +64,16 @@ function Question({ job, nodes, onStarted }: FailedNodes) {
   );
 }
 
-const PlannedWork = ({ plan: { runs, followers, left_out: leftOut } }: { readonly plan: Plan }) => (
+const PlannedWork = ({ job, plan: { runs, left_out: leftOut } }: { readonly job: string; readonly plan: Plan }) => (
   <>
     <ul aria-label="Work to repeat">
       {runs.map(describeWork).map((line) => (
         <li key={line}>{line}</li>
       ))}
     </ul>
-    {followers.length > 0 && <p>When its work is done, the chain continues with {followers.join(', ')}.</p>}
+    <p>
+      <FollowingJobs job={job} />
+    </p>
     {leftOut.map((sentence) => (
       <Notice key={sentence}>{capital(sentence)}.</Notice>
     ))}

@@ -82,7 +82,12 @@ interface ListProps {
 
 /** The table for one type of settings. */
 export function List({ id, columns, rows, isLoading, error, none: [title, purpose] }: ListProps) {
-  if (error !== null) return <p className="nothing quiet">{error}</p>;
+  if (error !== null)
+    return (
+      <p className="nothing quiet" role="alert">
+        {error}
+      </p>
+    );
   if (isLoading) return <div className="nothing" />;
   if (rows.length === 0) {
     return (

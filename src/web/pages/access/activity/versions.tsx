@@ -127,7 +127,7 @@ export function Restore({ job, version: { change }, onClose }: RestoreProps) {
       <DialogDescription render={<div />}>
         {isDeleted
           ? 'This restores its definition, with the runs that are still stored.'
-          : plan && `${count} will change:`}
+          : plan && (settings.length === 0 ? 'The job already has these settings.' : `${count} will change:`)}
       </DialogDescription>
       {settings.length > 0 && <Diff settings={settings} />}
       <p className="quiet">
@@ -140,7 +140,7 @@ export function Restore({ job, version: { change }, onClose }: RestoreProps) {
         <button
           type="button"
           className="button main"
-          disabled={isBusy || plan === undefined}
+          disabled={isBusy || plan === undefined || (!isDeleted && settings.length === 0)}
           onClick={() => attempt(restore)}
         >
           {isDeleted ? 'Restore job' : `Restore ${plan === undefined ? '' : count}`}

@@ -218,7 +218,7 @@ function Verdict({ form, mistakes, refused, isBroken, problem }: VerdictProps) {
   // If there is a single error, its message is repeated here, because it may be truncated next to a narrow field.
   const detail = count === 1 && shown[0] !== undefined ? `: ${shown[0]}` : '';
   return (
-    <span className="state failed one-line" role={problem === null ? undefined : 'alert'} title={general ?? undefined}>
+    <span className="state failed one-line" role={general === null ? undefined : 'alert'} title={general ?? undefined}>
       <Icon name="failed" />
       <span className="one-line">{general ?? `${countText(count, 'error')}${detail}`}</span>
     </span>

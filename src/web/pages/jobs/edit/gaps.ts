@@ -11,6 +11,8 @@ export interface Mistake {
   readonly message: string;
   /** The message for the YAML view, which has keys instead of labels. Undefined if a setting is only missing. */
   readonly keyMessage?: string;
+  /** Set if the user may not save this. Nothing is missing then, so it is shown before the field is visited. */
+  readonly isForbidden?: true;
 }
 
 /** What the form says if a required field is empty. */

@@ -10,6 +10,7 @@ import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
 import { jobChainPath } from '../../../format/job-state.ts';
 import { specWords, unscheduledWords } from '../../../format/schedule.ts';
+import { scheduleGap } from '../../../format/schedule-text.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { type GraphJob, linked } from '../../runs/chain/links.ts';
 import { loadGraph } from '../../runs/chain/load-graph.ts';
@@ -157,6 +158,9 @@ function Neighbour({ name, job }: { readonly name: string; readonly job: GraphJo
 
 function withoutTimes(draft: Draft): string {
   const parents = parentsIn(draft);
+  const schedule = textAt(draft, 'schedule');
+  // The preview hasn't arrived yet.
+  if (parents.length === 0 && schedule !== '' && scheduleGap(schedule) === null) return '';
   if (parents.length === 0) return draft.trigger ? unscheduledWords(draft) : 'Enter a schedule to see the next runs.';
   return parents.length === 1 && !('after' in draft)
     ? `Runs each time ${parents[0]} succeeds.`

@@ -13,7 +13,8 @@ import { FieldWarnings } from './warnings.tsx';
 
 /** The recipients of alerts. A job without recipients shows the default ones, so that a new one is added to them. */
 export function Recipients({ form }: { readonly form: FormState }) {
-  const defaults = useDefaultRecipients() ?? [];
+  const loaded = useDefaultRecipients();
+  const defaults = loaded ?? [];
   const { path } = recipientsField;
   const value = valueAt(form.draft, path);
   const stored = Array.isArray(value) ? value.map(String) : [];
@@ -44,8 +45,8 @@ export function Recipients({ form }: { readonly form: FormState }) {
       />
       <FieldError>{error}</FieldError>
       <p className="note quiet">
-        {chosen.includes(DEFAULT) && `Default: ${inherited || 'nobody'}. `}
-        {chosen.length === 0 && `Alerts go to ${email || 'nobody'}. `}
+        {loaded !== undefined && chosen.includes(DEFAULT) && `Default: ${inherited || 'nobody'}. `}
+        {loaded !== undefined && chosen.length === 0 && `Alerts go to ${email || 'nobody'}. `}
         <DocLink page="guide/alerts">Set up chats and email</DocLink>
       </p>
       <FieldWarnings form={form} path={path} />

@@ -47,7 +47,7 @@ function modeOf(draft: Draft, { count }: RunOn): Mode {
  */
 export function RunOnFields({ form }: { readonly form: JobForm }) {
   const placement = usePlacement();
-  const members = useMembers() ?? [];
+  const members = useMembers();
   if (placement === null) return null;
   const runOn = readRunOn(textsAt(form.draft, 'tags'), placement);
   const mode = modeOf(form.draft, runOn);
@@ -64,7 +64,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
   };
   const options = modes.filter(([one]) => one !== 'parent' || form.kind === 'parent' || mode === 'parent');
   const executed = { executor: String(form.draft.executor), executor_config: textsAt(form.draft, 'executor_config') };
-  const nodes = { tags: runOn.tags, members, placement };
+  const nodes = { tags: runOn.tags, members: members ?? [], placement };
   return (
     <Line label="Where?">
       <Segments label="Run on" options={options} value={mode} onSelect={select} isGrid />
@@ -74,7 +74,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
       ) : (
         <div className="field">
           <TagConditions {...nodes} onChange={(tags) => set({ ...runOn, tags })} onBlur={() => form.leave('tags')} />
-          <MatchingNodes {...nodes} tags={tagsFor(executed, runOn.tags)} />
+          {members !== undefined && <MatchingNodes {...nodes} tags={tagsFor(executed, runOn.tags)} />}
         </div>
       )}
       <FieldError>

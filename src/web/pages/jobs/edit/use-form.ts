@@ -116,7 +116,8 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     leave: (path) => setLeft((before) => new Set([...before, path])),
     errorAt: (path) => {
       const mistake = mistakes.find((one) => isErrorOf(path, one.path));
-      return mistake !== undefined && (isAllShown || left.has(path) || path === '') ? mistake.message : null;
+      const isShown = isAllShown || left.has(path) || path === '' || mistake?.isForbidden === true;
+      return mistake !== undefined && isShown ? mistake.message : null;
     },
   };
   const check = async (): Promise<readonly Mistake[]> =>
@@ -192,7 +193,7 @@ async function checked(draft: Draft, query: SavingQuery, signal: AbortSignal): P
       return mistakes.every(({ path }) => path === 'name') ? { mistakes, ...remarks } : { mistakes, warnings: [] };
     const isKnown = mistakes.some(({ path }) => path === mistake.path);
     if (!isKnown) mistakes.push(mistake);
-    if (mistake.path === null) break;
+    if (mistake.path === null || mistake.isForbidden === true) break;
     copy = without(copy, isKnown ? mistake.path.replace(/\..*/, '') : mistake.path);
   }
   return { mistakes, warnings: [] };
@@ -241,6 +242,7 @@ const mistakeOf = (error: ApiError, draft: Draft): Mistake => ({
   path: shownFieldOf(error, draft),
   message: inWordsOfForm(plainSentence(error.message)),
   keyMessage: plainSentence(inShortSpelling(error.message)),
+  ...(error.status === 403 && { isForbidden: true }),
 });
 
 /** Returns an error if the name of a new job is already in use. Saving would overwrite the existing job. */

@@ -125,9 +125,11 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
-      <Status job={job} state={state} latest={runs[0]} nodes={hasNodes ? nodes : undefined}>
-        <Figures job={job} runs={runs} />
-      </Status>
+      {(!hasNodes || nodes !== undefined) && (
+        <Status job={job} state={state} latest={runs[0]} nodes={hasNodes ? nodes : undefined}>
+          <Figures job={job} runs={runs} />
+        </Status>
+      )}
       <PastRuns name={name} />
       <div className="columns">
         <div className="stack">

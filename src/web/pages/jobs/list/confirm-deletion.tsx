@@ -16,7 +16,12 @@ type Plan = Operations['POST /v1/deletion-plans']['answer'];
 
 const NAMED_JOBS = 5;
 
-const withChildren = (plan: Plan) => plan.filter(({ children }) => children.length > 0);
+const withChildren = (plan: Plan) => plan.filter((job) => job.children.length + job.hidden_children > 0);
+
+function describeChildren({ children, hidden_children: hidden }: Plan[number]): string {
+  const visible = children.length === 0 ? [] : [hostNames(children)];
+  return [...visible, ...(hidden === 0 ? [] : [`${countText(hidden, 'job')} that you may not see`])].join(', and ');
+}
 
 export function ConfirmDeletion({ names, onConfirm, onClose }: Props) {
   const isOne = names.length === 1;
@@ -44,8 +49,11 @@ function Losses({ plan, total }: { readonly plan: Plan; readonly total: number }
   const owing = plan.filter((one) => !kept.includes(one));
   return (
     <>
-      {kept.slice(0, NAMED_JOBS).map(({ job, children }) => (
-        <Problem key={job} error={`${job} can't be deleted while other jobs run after it: ${hostNames(children)}.`} />
+      {kept.slice(0, NAMED_JOBS).map((one) => (
+        <Problem
+          key={one.job}
+          error={`${one.job} can't be deleted while other jobs run after it: ${describeChildren(one)}.`}
+        />
       ))}
       {owing.slice(0, NAMED_JOBS).map(({ job, not_done: runs }) => (
         <p key={job}>
@@ -61,7 +69,7 @@ function Losses({ plan, total }: { readonly plan: Plan; readonly total: number }
         <p>
           You can restore the {total === 1 ? 'job' : 'jobs'}
           {owing.length > 0 && ' and the work that is not done'} under Activity, with the stored runs and their output.
-          Active runs continue.
+          Earlier versions of a definition are lost. Active runs continue.
         </p>
       )}
     </>

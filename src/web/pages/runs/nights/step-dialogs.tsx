@@ -51,7 +51,7 @@ export function RerunStep({ step: named, onClose }: Props) {
 function Effects({ plan, job }: { readonly plan: Plan; readonly job: string }) {
   const { later, leftOut } = effectsOf(plan, job);
   const hidden = plan.hidden_runs;
-  const omissions = leftOut.map((one) => ({ job: one.job, message: `left out: ${one.reason}` }));
+  const omissions = leftOut.map((one) => ({ job: one.job, message: one.reason }));
   return (
     <>
       {later.length > 0 && <p>Then {listWords(later)} will run, for this night only.</p>}
@@ -89,6 +89,8 @@ export function MarkDone({ step: named, onClose }: Props) {
     const conditions = [awaits && 'its other parents are done', paused && 'its pause has ended'].filter(Boolean);
     return conditions.length === 0 ? name : `${name} (when ${conditions.join(' and ')})`;
   });
+  const hidden = plan?.hidden_steps ?? 0;
+  const steps = [...(next ?? []), ...(hidden === 0 ? [] : [`${countText(hidden, 'job')} that you may not see`])];
   return (
     <PlanDialog
       title={`Mark ${job} as done for ${stepWords(named)}?`}
@@ -97,9 +99,7 @@ export function MarkDone({ step: named, onClose }: Props) {
       submit={plan && mark}
       onClose={onClose}
     >
-      <p>
-        Its command won't run. {next !== undefined && next.length > 0 && `The chain continues with ${listWords(next)}.`}
-      </p>
+      <p>Its command won't run. {steps.length > 0 && `The chain continues with ${listWords(steps)}.`}</p>
       <div className="field">
         <label htmlFor={id}>Values to pass on, one NAME=TEXT per line</label>
         <textarea

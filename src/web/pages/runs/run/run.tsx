@@ -87,8 +87,14 @@ function OfKey({ name, runKey }: { readonly name: string; readonly runKey: strin
 }
 
 function LatestAttempt({ id, planned }: { readonly id: string; readonly planned: Planned }) {
-  const { run, runs, isLoading } = useAttempts(planned.plan.job, id);
+  const { run, runs, isLoading, error } = useAttempts(planned.plan.job, id);
   if (run !== undefined) return <Run key={run.id} run={run} runs={runs} planned={planned} />;
+  if (error !== null)
+    return (
+      <Notice isBad isPage title="Couldn't load the run.">
+        {error.message}
+      </Notice>
+    );
   return isLoading ? null : <WithoutAttempt {...planned} />;
 }
 

@@ -8,8 +8,8 @@ import { ShareBars } from './share-bars.tsx';
 /** The instances of a job with `per_node` share no runs, so each bar adds up their runs of one day. */
 export function DayBars({ job }: { readonly job: string }) {
   const { answer, error } = useDays(job);
-  if (answer === undefined && error !== null) return <Problem error={`Couldn't load the history: ${error.message}`} />;
-  const { days = [], has_parents: hasParents = false } = answer?.body ?? {};
+  if (answer === undefined) return error && <Problem error={`Couldn't load the history: ${error.message}`} />;
+  const { days, has_parents: hasParents } = answer.body;
   const bars = days.map(({ date, runs }) => ({
     key: date,
     href: `${jobPath(job)}?day=${date}`,
