@@ -76,7 +76,9 @@ async function requestsOf(site: SimulatedSite, page: Page, path: string): Promis
   await site.go(page, path);
   await page.getByRole('heading', { level: 1 }).first().waitFor();
   await site.settle(page);
-  return new Set(site.requests.slice(first).map(({ line }) => line));
+  // This request only tests the connection, and has no data.
+  const lines = site.requests.slice(first).map(({ line }) => line);
+  return new Set(lines.filter((line) => line !== 'GET /health'));
 }
 
 /** Opens the page again while one request gets no response, and then lets that request fail. */

@@ -74,7 +74,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
       ) : (
         <div className="field">
           <TagConditions {...nodes} onChange={(tags) => set({ ...runOn, tags })} onBlur={() => form.leave('tags')} />
-          {members !== undefined && <MatchingNodes {...nodes} tags={tagsFor(executed, runOn.tags)} />}
+          {members !== null && <MatchingNodes {...nodes} tags={tagsFor(executed, runOn.tags)} />}
         </div>
       )}
       <FieldError>

@@ -1,6 +1,7 @@
 import { useEffect, useEffectEvent, useRef, useState } from 'react';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { addressOf } from '../../../api/client.ts';
+import { Problem } from '../../../components/dialog-parts.tsx';
 import { LogLines } from '../../../components/log-lines.tsx';
 import { NoOutput } from '../../../components/no-output.tsx';
 import { useLogTimes } from '../../../components/use-log-times.ts';
@@ -57,6 +58,7 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
         times={times}
         download={{ href: download, name: `${execution}.log` }}
       />
+      <Problem error={matches.error ?? errors.error} />
       {page !== null && (
         <Dropped
           page={page}

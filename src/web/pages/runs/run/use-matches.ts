@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { type RefObject, useDeferredValue, useEffect, useRef, useState } from 'react';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
-import { request } from '../../../api/client.ts';
+import { messageOf, request } from '../../../api/client.ts';
 
 const operation = 'GET /v1/jobs/{job}/executions/{execution}/matches';
 type Answer = Operations[typeof operation]['answer'];
@@ -29,6 +29,8 @@ export interface Matches {
   readonly marks: readonly number[];
   /** The match that was selected with `step`. */
   readonly current: Match | null;
+  /** Why the last `step` has failed. */
+  readonly error: string | null;
   /** Goes to the next or previous match, starting from the selected one, or from the visible lines. */
   readonly step: (direction: Direction) => void;
 }
@@ -50,6 +52,7 @@ export function useMatches({ job, execution, text, version, visible, goTo }: Opt
     if (!isFetching) setSearchedVersion(version);
   }, [isFetching, version]);
   const [selected, setSelected] = useState<{ readonly text: string | undefined; readonly match: Match } | null>(null);
+  const [error, setError] = useState<string | null>(null);
   const last = useRef<typeof selected>(null);
   /**
    * Pending steps to other matches. They are processed one after another, because each step starts at the match that
@@ -60,6 +63,7 @@ export function useMatches({ job, execution, text, version, visible, goTo }: Opt
     const known = last.current?.text === text ? last.current?.match : undefined;
     const query = { ...queryOf(text), [direction]: startOf(direction, known, visible.current) };
     const { match } = (await request(operation, { path, query })).body;
+    setError(null);
     if (match === null) return;
     last.current = { text, match };
     setSelected(last.current);
@@ -70,8 +74,10 @@ export function useMatches({ job, execution, text, version, visible, goTo }: Opt
     total: isFound ? data?.total : undefined,
     marks: isFound ? (data?.marks ?? []) : [],
     current: selected !== null && selected.text === text ? selected.match : null,
+    error,
     step: (direction) => {
-      if (text !== '') steps.current = steps.current.then(() => find(direction)).catch(() => undefined);
+      if (text !== '')
+        steps.current = steps.current.then(() => find(direction)).catch((reason) => setError(messageOf(reason)));
     },
   };
 }
