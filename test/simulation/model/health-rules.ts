@@ -62,8 +62,7 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
         (run) => run.work === success.work && (mayHaveFailed(run) || may(run, 'absent')) && mayComplete(success, run),
       ));
   // A planned run is other work, so its success says nothing about the job's other runs.
-  const isPlanned = ({ order }: Run): boolean =>
-    books.timeline.deeds(job, ['plan']).some((deed) => planOf(deed).order === order);
+  const isPlanned = (run: Run): boolean => isPlannedRun(books, job, run);
   const hasEnded = (success: Run, failure: Run): boolean =>
     must(success, 'success', 'idle') &&
     success.untilMs <= atMs &&
@@ -132,6 +131,9 @@ function hasJustFailed({ history, timeline }: Books, job: Job, atMs: number): bo
   const workedMs = Math.max(0, ...successesMs);
   return news.some(({ result, ms }) => result === 'failure' && workedMs + RACE_MS < ms && ms < atMs - RACE_MS);
 }
+
+export const isPlannedRun = ({ timeline }: Books, job: Job, { order }: Run): boolean =>
+  timeline.deeds(job, ['plan']).some((deed) => planOf(deed).order === order);
 
 /** The problem of a job's planned runs stays open while one of them is not done, even if later runs succeed. */
 const owesPlannedRun = ({ timeline }: Books, job: Job, view: JobView | undefined): boolean =>

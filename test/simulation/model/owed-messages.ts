@@ -1,5 +1,5 @@
 import type { Entry } from './books.ts';
-import { isPausedByFailures, mayBePausedByFailures, mayBeUntold } from './health-rules.ts';
+import { isPausedByFailures, isPlannedRun, mayBePausedByFailures, mayBeUntold } from './health-rules.ts';
 import type { JobView } from './history.ts';
 import { isCutShort } from './list-rules.ts';
 import { unmet } from './matching.ts';
@@ -26,7 +26,12 @@ interface Owed {
   readonly event: Event;
   readonly fromMs: number;
   readonly untilMs: number;
+  /** Set if the API has shown the event. It is stored then, so a fault can only delay its message. */
+  readonly isShown?: true;
 }
+
+/** The model reads a note within this time after it was recorded. */
+const PROMPT_NOTE_MS = 8_000;
 
 /** The leader notices within this time that an alarm is due. */
 const ALARM_MS = 2_000;
@@ -65,10 +70,12 @@ function recoveries(reader: Reader): readonly Owed[] {
     const needsEnd = events.includes(event) || (event === 'missed' && problem !== undefined);
     const isLater = ({ fromMs, untilMs, mayBeLate, processes }: Run): boolean =>
       fromMs > atMs || (mayBeLate && untilMs > atMs && processes.some(({ endMs }) => endMs > atMs));
+    // A planned run is other work than the one that was missed.
+    const mayEnd = (run: Run): boolean => event !== 'missed' || !isPlannedRun(books, job, run);
     // The message may have been on its way when the job succeeded.
     const hasCrossed = runs.some((run) => must(run, 'success') && run.fromMs <= atMs && atMs < run.fromMs + SLACK_MS);
     if (hasCrossed && reader.about('recovery', atMs, atMs + SLACK_MS).length > 0) continue;
-    const success = runs.find((run) => isLater(run) && needsEnd && reader.isCurrentSuccess(run));
+    const success = runs.find((run) => isLater(run) && needsEnd && mayEnd(run) && reader.isCurrentSuccess(run));
     if (success !== undefined && !books.timeline.has(job, silentEndsOf(event), atMs, success.untilMs))
       owed.set(success, { event: 'recovery', fromMs: atMs, untilMs: success.untilMs });
   }
@@ -89,10 +96,14 @@ function shownRecoveries(reader: Reader): readonly Owed[] {
       (one) => one.job === job.name && hasWorked(one) && fromMs < one.endMs && one.endMs < untilMs,
     );
     if (hasSucceeded && !books.timeline.has(job, silentEndsOf(event), fromMs, untilMs))
-      owed.set(untilMs, { event: 'recovery', fromMs, untilMs });
+      owed.set(untilMs, { event: 'recovery', fromMs, untilMs, isShown: true });
   }
   return [...owed.values()];
 }
+
+/** Neither a trial nor the repetition of an earlier due time shows that the job runs again. */
+const isRegular = (run: Run): boolean =>
+  run.work !== '' && (run.isRequested || !followsUser(run)) && !followsLateResult(run);
 
 /** `missed` reports each run that doesn't start. `not_run` only reports needed ones, and only the first since a run. */
 function misses(reader: Reader): readonly Owed[] {
@@ -102,9 +113,6 @@ function misses(reader: Reader): readonly Owed[] {
     reasons.length > 0 &&
     reasons.every(({ reportedFor = [] }) => reportedFor.includes(request.origin)) &&
     (request.origin !== 'blocked' || must(run, 'absent'));
-  // Neither a trial nor the repetition of an earlier due time shows that the job runs again.
-  const isRegular = (run: Run): boolean =>
-    run.work !== '' && (run.isRequested || !followsUser(run)) && !followsLateResult(run);
   const isFirstSinceRun = ({ run: { fromMs } }: Entry): boolean => {
     const toldMs = reader.about('missed', 0, fromMs - SLACK_MS).at(-1)?.atMs;
     return (
@@ -183,15 +191,35 @@ function notedMisses(reader: Reader): readonly Owed[] {
   return reader.wants('missed') ? own.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
 }
 
+/** `not_run` reports the first miss since the job has last run. Its note shows it, also if a fault hides it from the model. */
+function firstNotedMisses(reader: Reader): readonly Owed[] {
+  const { notes } = reader.books.history;
+  if (!reader.wants('not_run')) return [];
+  const regular = reader.books.started.filter((run) => run.job === reader.job && isRegular(run));
+  const own = notes.filter(({ job }) => job === reader.job.name).sort((a, b) => a.fromMs - b.fromMs);
+  return own.flatMap(({ reason, fromMs: dueMs, seenMs }, at) => {
+    // A miss that is noted long after its time may share its message with another one.
+    if (!/^blocked|was away$/.test(reason) || seenMs - dueMs > PROMPT_NOTE_MS) return [];
+    const between = regular.findLast(
+      ({ first, untilMs }) => first.startMs > (own[at - 1]?.fromMs ?? 0) && untilMs < dueMs,
+    );
+    // With `latest_only`, a later cycle may have made the first blocked one unnecessary.
+    if (between === undefined && (at > 0 || reader.job.latest_only === true)) return [];
+    return { event: 'missed', fromMs: between?.first.startMs ?? 0, untilMs: seenMs, isShown: true } as const;
+  });
+}
+
 /** The job runs on its other nodes in between, so even `not_run` reports each due time at which a host was away. */
 function absentParts(reader: Reader): readonly Owed[] {
-  const { notes, endMs } = reader.books.history;
+  const { notes } = reader.books.history;
   const own = notes.filter(
     (note) => note.job === reader.job.name && note.reason.endsWith('was away') && !mayBeAboutStep(reader.books, note),
   );
   // If parts wait for their host at the same time, no run may lie between their notes.
   const separate = own.filter((note) => !own.some((other) => other.fromMs < note.fromMs && note.fromMs < other.seenMs));
-  return reader.wants('not_run') ? separate.map(({ fromMs }) => ({ event: 'missed', fromMs, untilMs: endMs })) : [];
+  return reader.wants('not_run')
+    ? separate.map(({ fromMs, seenMs }) => ({ event: 'missed', fromMs, untilMs: seenMs, isShown: true }))
+    : [];
 }
 
 /** The same rules apply to all recipients, so a webhook and the URLs for pings get the same events. */
@@ -212,11 +240,12 @@ function eventsOfOtherProgram({ books, job, channel }: Reader): readonly Owed[] 
 
 /** Within each group, every event needs a separate message. */
 function groupsOf({ channel }: Reader): readonly (readonly ((reader: Reader) => readonly Owed[])[])[] {
-  if (channel === 'observer') return [[misses], [absentParts], [replacements]];
+  if (channel === 'observer') return [[misses], [firstNotedMisses], [absentParts], [replacements]];
   return [
     [failures, delayedFailures, recoveries, misses, slowRuns, reminders],
     [shownRecoveries],
     [notedMisses],
+    [firstNotedMisses],
     [absentParts],
   ];
 }
@@ -224,8 +253,9 @@ function groupsOf({ channel }: Reader): readonly (readonly ((reader: Reader) => 
 export function* checkOwedMessages(reader: Reader): Generator<Finding> {
   const { messages, books } = reader;
   const lastMs = books.history.endMs - 1_000;
-  const isCertain = ({ fromMs, untilMs }: Owed): boolean =>
-    fromMs < lastMs && reader.isReachable(fromMs, untilMs) && !reader.isSilenced(untilMs);
+  const isDue = ({ fromMs, untilMs, isShown }: Owed): boolean =>
+    reader.isReachable(fromMs, untilMs) || (isShown === true && Number.isFinite(reader.dueMs(untilMs)));
+  const isCertain = (owed: Owed): boolean => owed.fromMs < lastMs && isDue(owed) && !reader.isSilenced(owed.untilMs);
   const reports = ({ event, fromMs, untilMs }: Owed, message: Message): boolean =>
     message.event === event && message.atMs >= fromMs - SLACK_MS && message.atMs <= reader.afterFaults(untilMs);
   for (const group of groupsOf(reader)) {

@@ -31,11 +31,14 @@ export class Reader {
   readonly afterFailures: number;
   /** The minimum time between two messages about failures in a row. */
   readonly repeatMs: number;
+  readonly #refusals: readonly Sent[];
 
   constructor(books: Books, job: Job, channel: Channel) {
     [this.books, this.job, this.channel] = [books, job, channel];
     this.messages = messagesOf(books.history.received, job, channel);
     this.runs = books.of(job);
+    const address = addressOf(job, channel);
+    this.#refusals = books.history.sent.filter(({ isAccepted, to }) => !isAccepted && to.startsWith(address));
     this.isPerson = channel === 'email' || channel === 'chat';
     const { after_failures = 1, repeat = 'each' } = job.notify ?? {};
     this.afterFailures = after_failures;
@@ -63,13 +66,18 @@ export class Reader {
   afterFaults(atMs: number): number {
     let dueMs = atMs + SENDING_MS + (this.isPerson ? GATHER_MS : 0);
     for (const { type, atMs: fromMs, untilMs } of this.books.history.deeds) {
-      const overMs = type === 'breakReceivers' ? untilMs + RETRIES_MS : 0;
+      const overMs = type === 'breakReceivers' && this.#hasRefused(fromMs, untilMs) ? untilMs + RETRIES_MS : 0;
       const ledMs = serverFaults.some((fault) => fault === type)
         ? this.books.timeline.disturbedUntil(fromMs, untilMs, serverFaults)
         : 0;
       if (fromMs <= dueMs) dueMs = Math.max(dueMs, overMs, ledMs + HANDOVER_MS);
     }
     return dueMs;
+  }
+
+  /** An outage of the receivers only delays the messages of a program that has refused one. */
+  #hasRefused(fromMs: number, untilMs: number): boolean {
+    return this.isPerson || this.#refusals.some(({ atMs }) => fromMs - SLACK_MS <= atMs && atMs <= untilMs + SLACK_MS);
   }
 
   /** Like `afterFaults`, but infinite if the message may wait for the shutdown. */
@@ -103,8 +111,7 @@ export class Reader {
     const kills = timeline.deeds(this.job, serverFaults, 0, atMs);
     const isInterrupted = kills.some((kill) => history.sent.some((one) => Math.abs(one.atMs - kill.atMs) < 100));
     const outages = timeline.deeds(this.job, ['breakReceivers'], 0, atMs);
-    const address = addressOf(this.job, this.channel);
-    const refusals = history.sent.filter((one) => !one.isAccepted && one.to.startsWith(address) && one.atMs < atMs);
+    const refusals = this.#refusals.filter((one) => one.atMs < atMs);
     return !isInterrupted && (outages.length === 0 || refusals.length === 0 || this.#hasCaughtUp(refusals, atMs));
   }
 
