@@ -15,7 +15,7 @@ const JOBS_PER_SLICE = 100;
 /** Names the jobs of a plan that no node can run now. The instances of a job share one note. */
 export function* notesOnMissingNodes(
   { state, cluster }: Pick<Services, 'state' | 'cluster'>,
-  { steps }: RerunPlan,
+  { steps, listedOf }: RerunPlan,
   isVisible: (job: string) => boolean,
 ): TimeSliced<readonly { readonly job: string; readonly message: string }[]> {
   const live = liveTags(cluster.regionMembers());
@@ -34,15 +34,18 @@ export function* notesOnMissingNodes(
     return { job, message: `can't start at the moment: ${reason}${rest}` };
   });
   const others = steps.filter(({ job }) => isVisible(job) && !isInstanceName(job) && !found.has(job));
-  return [...withoutNode, ...notesOnCordonedParts(cluster.regionMembers(), others)];
+  return [...withoutNode, ...notesOnCordonedParts(cluster.regionMembers(), { steps: others, listedOf })];
 }
 
 /** Other nodes of the job may be available, but they can't do the part of a cordoned one. */
-function notesOnCordonedParts(members: readonly TaggedNode[], steps: RerunPlan['steps']) {
+function notesOnCordonedParts(
+  members: readonly TaggedNode[],
+  { steps, listedOf }: Pick<RerunPlan, 'steps' | 'listedOf'>,
+) {
   const cordoned = new Set(members.filter(({ cordon }) => cordon !== undefined).map(({ name }) => name));
   const nodesByJob = new Map<string, Set<NodeName>>();
   for (const step of cordoned.size === 0 ? [] : steps)
-    for (const node of workOfStep(step).nodes.filter((one) => cordoned.has(one)))
+    for (const node of (listedOf(step)?.nodes ?? workOfStep(step).nodes).filter((one) => cordoned.has(one)))
       nodesByJob.set(step.job, (nodesByJob.get(step.job) ?? new Set<NodeName>()).add(node));
   return [...nodesByJob].map(([job, nodes]) => ({
     job,

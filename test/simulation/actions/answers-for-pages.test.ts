@@ -37,6 +37,45 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     expect(await textAt(cluster, '/v1/runs/report')).not.toContain('"recovered"');
   });
 
+  it('counts no stopped run as a failure of its node', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    cluster.script = () => ({ runMs: MINUTE_MS });
+    await cluster.apply({ name: 'long', schedule: '@manually', ...onA1 });
+    await cluster.must('run long --detach');
+    await cluster.runFor(2_000);
+    await cluster.must('stop long');
+    await cluster.runFor(5_000);
+    expect(await textAt(cluster, '/v1/nodes?recent=true')).toContain('"recent":{"ended":1,"failed":0}');
+  });
+
+  it('says before a rerun that a cordoned node cannot do its part', async () => {
+    const cluster = await Cluster.start({ agents: 2 });
+    cluster.script = ({ node }) => ({ fails: node === 'a1' });
+    await cluster.apply({ name: 'both', schedule: '1 0 * * *', command: 'work', tags: { kind: 'agent' } });
+    await cluster.runTo(1.5 * MINUTE_MS);
+    await cluster.must('nodes cordon a1');
+    const { notes } = await cluster.ask<{ notes: object }>('POST', '/v1/reruns/plan', { not_repeated: true });
+    expect(notes).toEqual([{ job: 'both', message: "can't start on a1 at the moment: uncordon it first" }]);
+  });
+
+  it('offers a rerun for a group of nodes until its work is dismissed, and plans it for these nodes', async () => {
+    const cluster = await Cluster.start({ agents: 2 });
+    cluster.script = () => ({ fails: true });
+    await cluster.apply({
+      name: 'each',
+      schedule: '1 0 * * *',
+      command: 'work',
+      per_node: true,
+      tags: { kind: 'agent' },
+    });
+    await cluster.runTo(1.5 * MINUTE_MS);
+    expect(await cluster.ask('GET', '/v1/jobs/each/nodes')).toMatchObject({ groups: [{ actions: ['rerun'] }] });
+    const plan = await cluster.ask('POST', '/v1/jobs/each/run-failed/plan', { nodes: ['a2'] });
+    expect(plan).toMatchObject({ runs: [{ nodes: ['a2'] }] });
+    await cluster.must('jobs dismiss --job each --yes');
+    expect(await textAt(cluster, '/v1/jobs/each/nodes')).not.toContain('rerun');
+  });
+
   it('calls a job and its child skipped when the pause has ended', async () => {
     const cluster = await Cluster.start({ agents: 1 });
     await cluster.apply([

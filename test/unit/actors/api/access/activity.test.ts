@@ -1,4 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
+import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
@@ -50,6 +51,12 @@ it('finds a bulk change by the name of one of its jobs, after many newer entries
   world.api.uuid = '2de66b1e';
   post(`/v1/bulk-changes/${bulk?.bulk_change?.id}/undo`, {});
   expect(entries('search=shop-b').map(({ undoable }) => undoable)).toEqual([false, false, false]);
+});
+
+it('shows a rename to those who may see the job', () => {
+  later().apply({ type: 'renameJob', name: jobName('shop-a'), to: jobName('shop-c'), nowMs: world.api.state.nowMs });
+  expect(texts('search=renamed', personWithRoles(world.api, ['viewer', 'shop-']))).toEqual(['Job renamed: shop-a']);
+  expect(texts('search=renamed', personWithRoles(world.api, ['viewer', 'pay']))).toEqual([]);
 });
 
 it('shows the rest of the audit log and addresses only to admins, and other roles only their jobs', () => {
