@@ -227,8 +227,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
     case 'abandoned':
       return outcomeOfAbandoned(ended);
     case 'stopped':
-      if (isCutShort(ledger, run) || isStoppedButOwed(ended) || ended.stop !== undefined) listWork(ledger, ended);
-      else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
+      listStoppedWork(ledger, ended);
       return 'stopped';
     case 'part_stopped':
       keepRemainingNodes(ledger, ended);
@@ -281,6 +280,14 @@ function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
 /** Whether `concurrency: replace` has ended a delivery or a cycle, whose work is then not done. */
 export const isCutShort = (ledger: Ledger, run: Run): boolean =>
   run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
+
+function listStoppedWork(ledger: Ledger, ended: Ended): void {
+  const { run, listed, stop } = ended;
+  // If a repetition is stopped while it waits for its turn, the work stays listed with its failure.
+  if (stop === 'waiting' && run.turn !== undefined && listed !== undefined && listed.state !== 'blocked') return;
+  if (isCutShort(ledger, run) || isStoppedButOwed(ended) || stop !== undefined) listWork(ledger, ended);
+  else if (run.succeeded > 0 && listed?.nodes === undefined) updateListed(ledger, ended, {});
+}
 
 const isStoppedButOwed = ({ job, run, purpose }: Ended): boolean =>
   run.result === 'stopped' && run.reason?.code !== 'cancelled' && eachCounts(job, purpose);
