@@ -18,8 +18,7 @@ it('steps without tags follow their parent in a cluster that was founded with --
   const runsJobs = async () =>
     (await server.request({ method: 'POST', path: '/v1/jobs/probe/run?wait' })).status === 200;
   await waitUntil(runsJobs, { what: 'the agent runs jobs' });
-  // The leader records new nodes every second, and this run lasts longer.
-  await dkron.create({ name: 'first', executor_config: { command: 'sleep 3' } });
+  await dkron.create({ ...command, name: 'first' });
   for (const name of steps) await dkron.create({ ...command, name, schedule: '', parent_job: 'first' });
 
   await dkron.run('first');

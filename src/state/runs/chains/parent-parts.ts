@@ -1,4 +1,4 @@
-import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
+import { jobName, type NodeName, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../../common/units.ts';
 import { currentName } from '../../jobs/former-names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -23,6 +23,8 @@ import { copiesOf, findParentNodes, findParentRun, followsParentNodes, nodesOfRu
  * A parent doesn't wait for its absent nodes for long. A child with `placement: parent` then owes the parts of the same
  * nodes, and each of them starts when the parent has done its own.
  */
+
+const JUST_ENDED_MS = 5_000;
 
 type ChildWork = Pick<UnrepeatedRun, 'purpose'> & { readonly follows?: readonly RunParent[] | undefined };
 
@@ -156,8 +158,13 @@ export function findImpliedNode(
   for (const { job, runStamp } of parents) {
     const parent = ledger.job(currentName(ledger.reads, job));
     if (parent === undefined || !isCommandForAnyNode(parent, untagged)) continue;
-    const node = ledger.runs.executionsOf({ job: parent.name, runStamp }).findLast(hasSucceeded)?.node;
-    const known = node === undefined ? undefined : ledger.reads.get('expectedNodes', node);
+    const success = ledger.runs.executionsOf({ job: parent.name, runStamp }).findLast(hasSucceeded);
+    if (success === undefined) continue;
+    const known = ledger.reads.get('expectedNodes', success.node);
+    // The leader records a new node up to a second after it has joined. One that has just reported a result hasn't left.
+    const hasJustEnded = ledger.nowMs - wallMsOf(success.finishedAtNs) < JUST_ENDED_MS;
+    const isNew = known === undefined && hasJustEnded && ledger.reads.get('outboundAgents', success.node) === undefined;
+    if (isNew) return success.node;
     if (known !== undefined && selectorOf(child.tags).matches(tagsWithName(known.name, known.tags))) return known.name;
   }
   return null;
