@@ -1,5 +1,5 @@
 import { oneOf } from '../../encoding/shapes.ts';
-import { field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
+import { clusterInternals, field, fields, notInBackups, single, table } from '../machine/table-row.ts';
 import { storedZone, untaggedRules, zoneRulesSource } from './records.ts';
 
 const fromHosts = notInBackups('each cluster takes the time zone rules from its own servers');
@@ -10,7 +10,10 @@ export const settingTables = {
 } as const;
 
 export const settingSingles = {
-  /** Only set if the cluster was founded with `one`. A rule that was chosen later, or restored, takes precedence. */
-  initialUntagged: single(field(oneOf(...untaggedRules)), inBackups),
+  /**
+   * Only set if the cluster was founded with `one`. A rule that was chosen later, or restored, takes precedence. A backup
+   * has the rule that is in force.
+   */
+  initialUntagged: single(field(oneOf(...untaggedRules)), clusterInternals),
   zoneRules: single(fields(zoneRulesSource), fromHosts),
 } as const;

@@ -1,7 +1,6 @@
 import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
-import { describeNames } from '../../../encoding/name-ranges.ts';
 import { request } from '../../api/client.ts';
 import { usePlan } from '../../api/plans.ts';
 import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
@@ -9,6 +8,7 @@ import { FollowingJobs } from '../../components/following-jobs.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, pairTexts } from '../../format/formats.ts';
+import { hostNames } from '../crontabs/groups.ts';
 import { ClosedJobs } from './closed-jobs.tsx';
 import { type FailedNodes, failedNodesDialog, started } from './start.ts';
 
@@ -80,9 +80,13 @@ const PlannedWork = ({ job, plan: { runs, left_out: leftOut } }: { readonly job:
   </>
 );
 
+const shownNodes = 10;
+
 function describeWork({ nodes, input: { params = {}, command, env } }: Plan['runs'][number]): string {
   const where =
-    nodes.length === 0 ? 'On a matching node' : `On ${countText(nodes.length, 'node')}: ${describeNames(nodes)}`;
+    nodes.length === 0
+      ? 'On a matching node'
+      : `On ${countText(nodes.length, 'node')}: ${hostNames(nodes, shownNodes)}`;
   const values = [
     ...pairTexts(params),
     ...(command === undefined ? [] : [`the command ${command}`]),
