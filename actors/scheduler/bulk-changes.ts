@@ -13,7 +13,8 @@ import type { JobDefinition, JobRecord } from '../../src/state/jobs/records.ts';
 import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
-import { anchorAfterEdit } from '../../src/state/schedules/anchors.ts';
+import { anchorOfDeleted } from '../../src/state/runs/unrepeated/deleted-work.ts';
+import { anchorAfterEdit, anchorAfterUndo } from '../../src/state/schedules/anchors.ts';
 import { effectsOfEdit } from '../../src/state/schedules/edit-effects.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { planMove } from '../../src/state/schedules/moves.ts';
@@ -205,7 +206,10 @@ export class BulkChanges {
       return true;
     });
     const next = deleted.slice(-schedulerLimits.jobsPerSchedulerTurn).reverse();
-    const jobs = next.map(([, { former }]) => ({ ...readVersion(former), anchorMs: nowMs }));
+    const jobs = next.map(([, { name, id, former }]) => {
+      const job = readVersion(former);
+      return { ...job, anchorMs: anchorAfterUndo(this.#reader, job, anchorOfDeleted(this.#reader, name, id), nowMs) };
+    });
     return { jobs, handledTo: next.length < deleted.length ? (next.at(-1)?.[0] ?? null) : null };
   }
 }

@@ -23,6 +23,8 @@ import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/jo
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { DeletedJob, JobChange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { anchorOfDeleted } from '../../../src/state/runs/unrepeated/deleted-work.ts';
+import { anchorAfterUndo } from '../../../src/state/schedules/anchors.ts';
 import type { Caller } from '../access/authentication.ts';
 import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { timeOf } from '../server/answers.ts';
@@ -32,6 +34,7 @@ import { type Done, retryWhileChanged } from '../server/outcomes.ts';
 import { refuse } from '../server/refusals.ts';
 import { type Input, type Reply, route } from '../server/route.ts';
 import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
+import type { SavedTimes } from '../server/writes.ts';
 import { refuseDraft } from './job-checks.ts';
 import { jobSchema } from './job-schemas.ts';
 
@@ -392,7 +395,14 @@ export function setVersion(
   const job: SubmittedJob = { ...version, id: '' };
   // A pruned job returns with the definition that its file had.
   const source = { deleted: removed, isApplied: removed?.isPruned };
-  services.writes.setJob(job, timesOfSave(services, job), done, replaces, source);
+  const times = removed === undefined ? timesOfSave(services, job) : timesOfUndo(services, job, removed);
+  services.writes.setJob(job, times, done, replaces, source);
+}
+
+function timesOfUndo({ state, rules, nowMs }: Changing, job: SubmittedJob, { id }: DeletedJob): SavedTimes {
+  const atMs = nowMs();
+  const anchorMs = anchorAfterUndo(state, job, anchorOfDeleted(state, job.name, id), atMs);
+  return { next: rules.next(job, anchorMs, atMs) };
 }
 
 /** Returns the deletion that the path names. It is usually the last one of a job with this name. */

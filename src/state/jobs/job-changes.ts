@@ -119,6 +119,8 @@ export function definitionAt(job: JobRecord, changes: readonly JobChangeRecord[]
   return { ...former, anchorMs: former.schedule === job.schedule ? job.anchorMs : next.formerFromMs };
 }
 
+const keptName = (job: JobName): string => `\0${job}`;
+
 /** Stores previous versions of jobs, and the last version of deleted jobs. */
 export class JobChangeLedger {
   readonly #overlay: Overlay;
@@ -300,7 +302,27 @@ export class JobChangeLedger {
     for (const { key } of this.#of(job)) this.#changes.delete(key);
   }
 
-  #of(job: JobName): { readonly key: string; readonly characters: number }[] {
+  /** Called before a job is deleted. Another job may get its name, so the versions move to keys that no name has. */
+  keepForUndo(job: JobName): void {
+    this.#copy(job, keptName(job));
+  }
+
+  bringBack(job: JobName): void {
+    this.#copy(keptName(job), job);
+    this.forgetKept(job);
+  }
+
+  forgetKept(job: JobName): void {
+    for (const { key } of this.#of(keptName(job))) this.#changes.delete(key);
+  }
+
+  #copy(from: string, to: string): void {
+    const copies = new Map<string, JobChangeRecord>();
+    this.#changes.visit(`${from}\0`, (key, change) => copies.set(to + key.slice(from.length), change).size > 0);
+    for (const [key, change] of copies) this.#changes.put(key, change);
+  }
+
+  #of(job: string): { readonly key: string; readonly characters: number }[] {
     const found: { readonly key: string; readonly characters: number }[] = [];
     const visit = (key: string, { former }: JobChangeRecord): boolean =>
       found.push({ key, characters: former?.length ?? 0 }) > 0;

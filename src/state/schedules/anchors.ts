@@ -1,5 +1,6 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
+import { openAnchorMs } from '../../schedule/after-end.ts';
 import { isActive } from '../jobs/job-schedule.ts';
 import type { JobDefinition, JobRecord } from '../jobs/records.ts';
 import { isUpgradingFrom013, type RuleSource } from '../machine/command-levels.ts';
@@ -33,4 +34,17 @@ export function anchorAfterEdit(
   const lastDueMs = stored.highWaterMs || stored.effectiveFromMs;
   const anchorMs = wallMs(Math.max(lastDueMs, oldNextMs - intervalMs));
   return nowMs - anchorMs >= NOTICEABLE_DELAY_MS ? anchorMs : nowMs;
+}
+
+/** Returns the time from which a job counts its intervals when its deletion is undone: the same as before. */
+export function anchorAfterUndo(
+  state: RuleSource,
+  job: Pick<JobDefinition, 'schedule'>,
+  formerMs: WallMs | undefined,
+  nowMs: WallMs,
+): WallMs {
+  if (isUpgradingFrom013(state)) return nowMs;
+  // The run for whose end the job was waiting may have ended without it.
+  const isKnown = formerMs !== undefined && formerMs !== openAnchorMs;
+  return isKnown && intervalMsOf(job) !== null ? formerMs : nowMs;
 }

@@ -10,6 +10,7 @@ import { limits, retentionAgeMs } from './retention.ts';
 
 /*
  * While the deletion of a job can be undone, its runs are kept in tables of their own, and their outputs stay where they are.
+ * Its earlier definitions, which explain these runs, are kept with them.
  * The deletion counts the runs in the history, so the history from before is kept too, and replaces that at an undo.
  */
 
@@ -28,6 +29,7 @@ export function keepRunsForUndo(ledger: Ledger, job: JobRecord): boolean {
   copy(overlay.table('runs'), overlay.table('runsForUndo'), absentRuns(name));
   copy(overlay.table('history'), overlay.table('historyForUndo'), prefixOf(name));
   copy(overlay.table('jobDays'), overlay.table('daysForUndo'), prefixOf(name));
+  ledger.changes.keepForUndo(name);
   return true;
 }
 
@@ -57,6 +59,7 @@ export function restoreKeptRuns(ledger: Ledger, name: JobName): boolean {
   }
   const prefix = prefixOf(name);
   overlay.table('jobsForUndo').delete(name);
+  ledger.changes.bringBack(name);
   runs.history.forget(name);
   for (const [key, record] of take(overlay.table('historyForUndo'), prefix)) overlay.table('history').put(key, record);
   for (const [key, lines] of take(overlay.table('daysForUndo'), prefix)) overlay.table('jobDays').put(key, lines);
@@ -78,10 +81,11 @@ export function forgetRunsOfJob(ledger: Ledger, name: JobName, jobId: string): v
 }
 
 /** Returns the number of deleted records. */
-function forgetKeptRuns({ overlay, runs }: Ledger, name: JobName): number {
+function forgetKeptRuns({ overlay, runs, changes }: Ledger, name: JobName): number {
   if (overlay.table('jobsForUndo').get(name) === undefined) return 0;
   const prefix = prefixOf(name);
   overlay.table('jobsForUndo').delete(name);
+  changes.forgetKept(name);
   take(overlay.table('historyForUndo'), prefix);
   take(overlay.table('daysForUndo'), prefix);
   const attempts = take(overlay.table('attemptsForUndo'), prefix);

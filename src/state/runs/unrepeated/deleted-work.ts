@@ -1,4 +1,12 @@
-import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import {
+  type JobName,
+  jobName,
+  type NodeName,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -6,6 +14,7 @@ import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isRepair, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { planDoneAfterDeletion } from '../planned/plan-events.ts';
@@ -68,8 +77,29 @@ function pieceForUndo({ runs, nowMs }: Ledger, job: JobRecord): BackedUpWork {
   const { name, anchorMs, status, failure, lastDone, formerZones } = job;
   const recordedMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs));
   const lastDecision = decisionAfterEdit(job, nowMs);
-  const deleted = { atMs: nowMs, recordedMs, anchorMs, status, failure, lastDone, lastDecision, formerZones };
+  const brakes = { failuresInRow: job.failuresInRow, ...(job.skipsNext && { skippedMs: wallMsOfInstant(job.next) }) };
+  const deleted = {
+    atMs: nowMs,
+    recordedMs,
+    anchorMs,
+    status,
+    failure,
+    lastDone,
+    lastDecision,
+    formerZones,
+    ...brakes,
+  };
   return { job: name, isFirst: false, runs: [], cycles: [], pings: awaitedPings(runs.reads, job), deleted };
+}
+
+/** Returns the time from which a deleted job has counted its intervals. */
+export function anchorOfDeleted(reads: Pick<TableReader, 'scan'>, name: JobName, jobId: string): WallMs | undefined {
+  let anchorMs: WallMs | undefined;
+  reads.scan('deletedWork', prefixOf(name, jobId), (_, { deleted }) => {
+    anchorMs = deleted?.anchorMs;
+    return deleted === undefined;
+  });
+  return anchorMs;
 }
 
 /** Called when an attempt has succeeded after the deletion of its job, so that an undo doesn't list it again. */

@@ -56,6 +56,9 @@ export const backedUpWork = record({
       lastDone: progressFields.lastDone,
       lastDecision: progressFields.lastDecision,
       formerZones: progressFields.formerZones,
+      failuresInRow: later(count(), 0),
+      /** The due time that somebody had decided to skip. */
+      skippedMs: later(amount<WallMs>()),
     }),
   ),
   /** Runs that wait for their hours. They are among the `runs` of earlier pieces too. */

@@ -4,7 +4,9 @@ import { putAndNotify } from '../../jobs/apply-job.ts';
 import { launchesFixedTimes } from '../../jobs/job-schedule.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { anchorAfterUndo } from '../../schedules/anchors.ts';
 import { awaitsAll, lineOf, parentsOf } from '../chains/after.ts';
 import { passOn, type WorkEnd } from '../chains/apply-after.ts';
 import { turnAway } from '../entrance/turn-away.ts';
@@ -30,12 +32,17 @@ export function continueReturnedJobs(ledger: Ledger, isRestore: boolean, out: Ch
     const { nowMs } = ledger;
     // Most jobs have returned with their status, from which their problem was derived. Instances are created anew.
     const health = stored.status === '' && { status, failure };
-    const job = ledger.changeProgress(stored, { ...health, lastDone, lastDecision, formerZones, returnedMs: nowMs });
+    const { failuresInRow, skippedMs = 0 } = deleted;
+    const brakes = !isUpgradingFrom013(ledger) && { failuresInRow, skipsNext: skippedMs > nowMs };
+    const kept = { ...health, ...brakes, lastDone, lastDecision, formerZones };
+    const job = ledger.changeProgress(stored, { ...kept, returnedMs: nowMs });
     resumePings(ledger, job, pings, out);
     if (job.parentJob !== '') followParentsSince(ledger, job, atMs, out);
     // The scheduler finds the due times in between, and the entrance turns them away.
     else if (job.latestOnly === false && launchesFixedTimes(job))
       putAndNotify(ledger, { ...job, effectiveFromMs: recordedMs, anchorMs }, 'rescheduled', out);
+    else if (anchorAfterUndo(ledger, job, anchorMs, job.anchorMs) !== job.anchorMs)
+      putAndNotify(ledger, { ...job, anchorMs }, 'rescheduled', out);
   }
 }
 
