@@ -219,7 +219,7 @@ describe('the web UI', needsBrowser, () => {
     await page.keyboard.press('Control+k');
     await palette.fill('palette');
     const toggles: string[] = [];
-    await page.route('**/v1/jobs/palette-job/toggle', async (route) => {
+    await page.route('**/v1/bulk-changes', async (route) => {
       toggles.push(route.request().method());
       await pause(500);
       await route.continue();

@@ -56,6 +56,21 @@ describe('the keys of planned runs', needsBrowser, () => {
     expect(await phaseOf('later', similar)).toBe('planned');
   });
 
+  it("doesn't let a stale page cancel a key that has ended", async () => {
+    await createJob('stale');
+    await plan('stale', ['ann'], '2099-01-01T09:00:00Z');
+    await visit('/ui/jobs/stale', async (page) => {
+      const cancel = listOf(page).getByRole('button', { name: 'Cancel…' });
+      await cancel.waitFor();
+      // The list gets no more responses, so it keeps its row.
+      await page.route(/\/planned-runs\?/, () => undefined);
+      await node().request({ method: 'DELETE', path: `${plansOf('stale')}/ann` });
+      await cancel.click();
+      await page.getByRole('dialog').getByText('has started or ended in the meantime').waitFor();
+      expect(await page.getByRole('button', { name: 'Cancel run' }).isDisabled()).toBe(true);
+    });
+  });
+
   it('shows the next attempt of a key, and retries first that key and then all', async () => {
     await createJob('retried', { retries: 2, retry: { interval: '1h' } });
     await failBoth('retried', 'retrying');

@@ -348,7 +348,7 @@ describe('the page of a run', needsBrowser, () => {
     await visit(await run('embeds'), async (page) => {
       const dialog = page.getByRole('dialog', { name: 'Stop embeds?' });
       const cancel = async (): Promise<void> => {
-        await dialog.getByText("The job that follows it won't start.").waitFor();
+        await dialog.getByText("Jobs that follow its success won't start.").waitFor();
         await dialog.getByRole('button', { name: 'Cancel' }).click();
       };
       await page.getByRole('button', { name: 'Stop…' }).click();

@@ -31,13 +31,15 @@ import { actionsOnJob } from '../jobs/job-actions.ts';
 import { nodeErrorsJson } from '../jobs/nodes/read-nodes.ts';
 import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { storedEnd } from '../outputs/open-outputs.ts';
-import { unrepeatedJson } from '../reruns/not-repeated.ts';
+import { endsOfList, JobTally, unrepeatedJson } from '../reruns/not-repeated.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
+import { countRuns, type UndoneJob } from './attention/undone-job.ts';
+import { addTally } from './attention/undone-jobs.ts';
 import { sharedOutageJson } from './down-together.ts';
 import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
@@ -51,6 +53,7 @@ import {
   withUndoneKey,
 } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
+import { solve } from './solution.ts';
 import { isShownWithoutJobs } from './visibility.ts';
 
 export const limits = {
@@ -185,13 +188,17 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
 }
 
 /** Counts the runs of a problem that are not done, and returns the first of them. */
-function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: readonly OwnedJob[]) {
+function* readUnrepeated(sources: JobSources, problem: Problem, jobs: readonly OwnedJob[]) {
+  const { state } = sources;
   const byName = new Map(jobs.map((one) => [one.job, one]));
   const unrepeated: UnrepeatedRun[] = [];
-  const owing = new Set<OwnedJob>();
-  let total = 0;
+  const tallies = new Map<JobName, JobTally>();
   let parts = 0;
-  const unread = new UnreadPlans(({ job }) => firstUndonePlans(state, job, limits.entriesOfProblem));
+  const unread = new UnreadPlans((totals) => {
+    // The latest run decides whether a job with `latest_only` can be repeated.
+    const latest = endsOfList(state, totals, 1)?.at(-1);
+    return latest && [...firstUndonePlans(state, totals.job, limits.entriesOfProblem), latest];
+  });
   // As in the list of the problem, a job's many planned runs only belong to their own problem.
   const sample = includesPlans(problem) ? unread.sample : () => [];
   // For a problem with many jobs, reading the runs of all jobs in one go is faster.
@@ -202,11 +209,17 @@ function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: read
     const affected = part[0] && (byName.get(part[0].job) ?? byName.get(jobOfInstance(part[0].job)));
     if (affected === undefined) continue;
     const runs = unrepeatedInProblem(problem, affected, part);
-    if (runs.length > 0) owing.add(affected);
-    total += runs.length + unread.takeFor(runs).runs;
+    const [first] = runs;
+    if (first === undefined) continue;
+    const tally = tallies.get(first.job) ?? new JobTally(state, first);
+    tallies.set(first.job, tally);
+    tally.add(runs, runs);
+    tally.addUnread(unread.takeFor(runs));
     unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
   }
-  return { unrepeated, counts: { total, jobs: owing.size } };
+  const undone = new Map<JobName, UndoneJob>();
+  for (const tally of tallies.values()) addTally(sources, undone, tally, 0);
+  return { unrepeated, work: [...undone.values()] };
 }
 
 function* readNodeErrors(sources: VerdictSources, caller: Caller | null, jobs: readonly OwnedJob[]) {
@@ -271,7 +284,8 @@ function* readAccount(
     });
     yield;
   }
-  const { unrepeated, counts } = yield* readUnrepeated(state, problem, jobs);
+  const { unrepeated, work } = yield* readUnrepeated(sources, problem, jobs);
+  const counts = { total: countRuns(work), jobs: work.length };
   const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, situation.caller, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
@@ -282,6 +296,7 @@ function* readAccount(
     node: nodeOfCause(problem.cause),
     acknowledged: acknowledgementJson(acknowledged),
     cause,
+    solution: solve(situation, { cause: cause ?? undefined, affected: open, work, blockedRuns: 0 }),
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
     not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, situation.caller, run)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),

@@ -120,10 +120,6 @@ const cause = objectOf({
   id: { ...text, description: 'The ID of the problem, for `GET /v1/problems/{problem}`.' },
   kind,
   code: { ...oneOf(causeCodes), description: 'The cause. Later releases may add codes.' },
-  lacks_node: optional({
-    ...flag,
-    description: 'For runs missed with `no_node`: set if the job of `latest` still has none.',
-  }),
   is_node_down: optional({ ...flag, description: 'True while the node that the problem is about is down.' }),
   down_with: downWith,
   state: oneOf(problemStates),
@@ -202,6 +198,40 @@ export const problemsSchema = named(
 
 export const causeSchema = named('Cause', cause);
 
+export type ShownCause = ValueOf<typeof cause>;
+
+const solutionActions = [
+  'rerun',
+  'rerun_failed_nodes',
+  'stop',
+  'edit_schedule',
+  'wait',
+  'why',
+  'compare',
+  'view_errors',
+  'view_node',
+  'view_nodes',
+  'view_crontabs',
+] as const;
+
+export const solutionSchema = named(
+  'Solution',
+  objectOf({
+    actions: {
+      ...listOf(oneOf(solutionActions)),
+      description:
+        'What the caller can do, the most useful action first. All but `rerun` refer to `latest` of the cause. `wait`: all jobs are already running again.',
+    },
+    runs: optional({
+      ...listOf(objectOf({ job: text, scheduled_at: optional(time), id: optional(text), key: optional(text) })),
+      description:
+        'The runs for `rerun`. A job without `scheduled_at` gets a new run. If omitted, all runs that are not done are meant.',
+    }),
+    job_count: optional({ ...count, description: 'Number of jobs for `rerun`. Omitted if only its plan can tell.' }),
+    run_count: optional({ ...count, description: 'Number of runs that are not done, if `rerun` starts them all.' }),
+  }),
+);
+
 const head = {
   id: text,
   kind,
@@ -228,6 +258,7 @@ export const accountSchema = named(
     node: optional({ ...text, description: 'The node that the problem is about.' }),
     acknowledged: acknowledgedSchema,
     cause: { ...nullable(cause), description: 'The jobs that are still affected. Null if there are none.' },
+    solution: solutionSchema,
     runs: {
       ...objectOf({ failed: count, missed: count, late: count }),
       description: 'Number of runs that belong to the problem. `failed` includes those that were lost or interrupted.',

@@ -2,7 +2,6 @@ import { type JobName, nodeName, nodeOf, type WallMs, wallMs, wallMsOfInstant } 
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -24,7 +23,7 @@ import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { findUndonePlan, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
-import { isRemovedNode, liveTagsOf } from '../nodes/member-views.ts';
+import { isRemovedNode } from '../nodes/member-views.ts';
 import type { Activity } from '../runs/activity.ts';
 import { endingJson, usualDurations } from '../runs/execution-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
@@ -202,12 +201,6 @@ function nextOf(state: StateReads, name: JobName): string | undefined {
 export const acknowledgementJson = (one: Acknowledgement | undefined) =>
   one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
 
-/** Only a missed run can be repeated when its node is back, so other jobs aren't examined. */
-function lacksNode({ state, cluster }: Situation, lead: AffectedJob): boolean {
-  const job = stateOf(lead) === 'missed' ? state.job(lead.job) : undefined;
-  return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
-}
-
 /** To the servers, a node that somebody removes during a run looks like one that goes down. */
 export function titleOfRemoval(cluster: ClusterView, { cause }: Problem): string | undefined {
   const isRemoved = cause.code === 'node_down' && isRemovedNode(cluster, nodeName(cause.key));
@@ -253,7 +246,6 @@ export function causeJson(
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
-    lacks_node: (problem.cause.code === 'no_node' && lacksNode(situation, lead)) || undefined,
     state: stateOf(lead),
     title: titleOfRemoval(situation.cluster, problem) ?? titleOfProblem(seenWith(problem, jobs), times),
     since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),

@@ -17,6 +17,12 @@ type Progress = (change: BulkChange) => void;
 export const changeJobs = async (body: Request, progress: Progress): Promise<BulkChange> =>
   complete((await request('POST /v1/bulk-changes', { body })).body, progress);
 
+/** For callers that show no progress. Throws if the server has refused the change for a job. */
+export async function changeNow(action: 'run' | 'enable' | 'disable', names: readonly string[]): Promise<void> {
+  const { refusal } = await changeJobs({ action, names: [...names] }, () => undefined);
+  if (refusal !== null) throw new Error(refusal);
+}
+
 /** Undoes a bulk change, except for jobs that someone has changed since then. */
 export const undoChange = async (change: string, progress: Progress): Promise<BulkChange> =>
   complete((await request('POST /v1/bulk-changes/{change}/undo', { path: { change } })).body, progress);

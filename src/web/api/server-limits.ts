@@ -9,11 +9,9 @@ export const executionsPerJob = 100;
 export const leaseMs = 20_000;
 export const leaseGraceMs = 10_000;
 export const listedLaunches = 10_000;
-export const listedProblemJobs = 1_000;
 export const maxCountedHeldDueTimes = 100;
 export const maxRetentionCount = 10_000;
 export const pauseReasonCharacters = 200;
-export const rerunSteps = 100_000;
 
 /** Maximum number of rows of each group in `GET /v1/attention`. */
 export const attentionRows = 2_000;

@@ -1,9 +1,12 @@
 import { useQueryClient } from '@tanstack/react-query';
-import { type ReactNode, useState } from 'react';
+import { useState } from 'react';
 import { request } from '../api/client.ts';
+import { usePlan } from '../api/plans.ts';
+import { countText } from '../format/formats.ts';
 import { ActionButton } from './action-button.tsx';
-import { Confirm } from './confirm.tsx';
+import { Confirm, Consequences } from './confirm.tsx';
 import { Problem } from './dialog-parts.tsx';
+import { IfStillOffered } from './key-offer.tsx';
 import { useAttempt } from './use-attempt.ts';
 
 interface Props {
@@ -11,12 +14,10 @@ interface Props {
   /** Undefined for all planned runs of the job. */
   readonly runKey?: string;
   readonly className: string;
-  /** Tells the user which runs are retried. */
-  readonly children: ReactNode;
 }
 
 /** Starts the retries of planned runs without waiting for their times, if the user confirms it. */
-export function RetryNow({ job, runKey: key, className, children }: Props) {
+export function RetryNow({ job, runKey: key, className }: Props) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const queries = useQueryClient();
@@ -38,9 +39,32 @@ export function RetryNow({ job, runKey: key, className, children }: Props) {
           onConfirm={() => attempt(retry)}
           onClose={() => setAsking(false)}
         >
-          <p>{children}</p>
+          {key === undefined ? (
+            <WaitingRetries job={job} />
+          ) : (
+            <IfStillOffered job={job} runKey={key} action="retry">
+              The next attempt of the run with the key <b>{key}</b> starts now.
+            </IfStillOffered>
+          )}
         </Confirm>
       )}
     </>
+  );
+}
+
+function WaitingRetries({ job }: { readonly job: string }) {
+  const counts = usePlan(
+    ['planned counts', job],
+    async (signal) => (await request('GET /v1/jobs/{job}/planned-counts', { path: { job }, signal })).body,
+  );
+  return (
+    <Consequences of={counts} isRefusal={({ retrying }) => retrying === 0}>
+      {({ retrying }) => (
+        <p>
+          {countText(retrying, 'run waits', 'runs wait')} for a retry. This starts the next attempt of each planned run
+          of {job} that waits, whatever its key is.
+        </p>
+      )}
+    </Consequences>
   );
 }

@@ -216,24 +216,10 @@ function stateWords(run: ActiveRun): string {
     : "The run has failed, and won't be retried.";
 }
 
-/**
- * Maximum number of child jobs that are loaded, to count those that won't start. If there are more, the message doesn't
- * contain their number.
- */
-const loadedFollowers = 20;
-
-/** Describes the jobs that won't start if this run is stopped, because they only start after a successful run. */
-async function loadFollowers(name: string, signal: AbortSignal): Promise<string> {
-  const load = async (job: string) => (await request('GET /v1/jobs/{job}', { path: { job }, signal })).body;
+async function loadFollowers(job: string, signal: AbortSignal): Promise<string> {
   // The runs of a deleted job can still be stopped.
-  const names =
-    (await load(name).catch((error) => (codeOf(error) === 'job_not_found' ? null : Promise.reject(error))))
-      ?.dependent_jobs ?? [];
-  if (names.length > loadedFollowers) return "Jobs that follow its successful runs won't start.";
-  const jobs = await Promise.all(names.map((job) => load(job).catch(() => null)));
-  const count = jobs.filter((job) => job !== null && (job.after?.on ?? 'success') === 'success').length;
-  if (count === 0) return '';
-  return count === 1
-    ? "The job that follows it won't start."
-    : `The ${count} jobs that directly follow it won't start.`;
+  const answer = await request('GET /v1/jobs/{job}', { path: { job }, signal }).catch((error) =>
+    codeOf(error) === 'job_not_found' ? null : Promise.reject(error),
+  );
+  return answer?.body.dependent_jobs?.length ? "Jobs that follow its success won't start." : '';
 }

@@ -1,7 +1,7 @@
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useLocation } from 'wouter';
 import type { ListedJob } from '../../../dist/api-types.d.ts';
-import { jobActions } from '../api/actions.ts';
+import { changeNow } from '../api/bulk-changes.ts';
 import { request } from '../api/client.ts';
 import type { Route } from '../api/offers.ts';
 import { allows, useAllowedRoutes } from '../api/offers.ts';
@@ -170,7 +170,7 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
     run,
   });
   const rerun = (): void => dialog.ask({ selector: { names: [name] } });
-  const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
+  const toggle = () => changeNow(disabled ? 'enable' : 'disable', [name]).then(renew);
   return [
     allows(job, 'run') && action(`Run ${name} now`, 'run', () => runAfterAsking(name).then(renew)),
     allows(job, 'rerun') &&

@@ -25,12 +25,13 @@ import { readActivity } from '../../runs/activity.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import { route } from '../../server/route.ts';
 import { downTogetherJson } from '../down-together.ts';
-import { causeSchema } from '../problem-schemas.ts';
+import { causeSchema, solutionSchema } from '../problem-schemas.ts';
 import { causeJson, type Situation } from '../problem-views.ts';
 import type { ProblemServices } from '../routes.ts';
+import { actionsOfWork, solve } from '../solution.ts';
 import { type AttentionGroup, attentionGroups } from './groups.ts';
 import { type Attention, type AttentionRow, type AttentionServices, readAttention } from './rows.ts';
-import type { UndoneJob } from './undone-job.ts';
+import { countRuns } from './undone-job.ts';
 
 const limits = {
   /** Maximum number of rows of each group in a response. */
@@ -54,6 +55,7 @@ const rowSchema = named(
     runs: { ...count, description: 'Number of runs that are not done, including `blocked_runs`.' },
     blocked_runs: { ...count, description: 'Number of runs of later jobs that only wait for this row.' },
     repeatable: { ...count, description: 'Number of runs that a rerun starts itself.' },
+    solution: solutionSchema,
     jobs: optional({
       ...listOf(text),
       description: `The jobs of \`runs\`. Omitted if there are more than ${limits.namedJobsOfRow}.`,
@@ -80,6 +82,10 @@ const listAttention = route('GET /v1/attention', {
         'Attention',
         objectOf({
           runs: { ...count, description: 'Number of runs that are not done, as in `GET /v1/not-repeated-runs`.' },
+          actions: {
+            ...listOf(oneOf(['rerun', 'dismiss'])),
+            description: 'What the caller can do with all these runs.',
+          },
           groups: objectOf({ open: groupSchema, acknowledged: groupSchema, earlier: groupSchema }),
           rows: listOf(rowSchema),
         }),
@@ -94,7 +100,10 @@ const listAttention = route('GET /v1/attention', {
     const isCounted = (job: JobName): boolean => isListed(caller, job);
     return ({ answer }) =>
       readAttention(services, { prefix, owner }, (attention) => {
-        const totals = totalsJson(attention);
+        const totals = {
+          ...totalsJson(attention),
+          actions: actionsOfWork(state, caller, [...attention.undone.values()]),
+        };
         if (limit === 0) return answer({ ...totals, rows: [] });
         const listed = attentionGroups.flatMap((group) => rowsIn(attention, group).sort(newestFirst).slice(0, limit));
         readActivity(services, isCounted, (activity) => {
@@ -116,8 +125,6 @@ const jobOf = ({ affected, own }: AttentionRow): string => affected[0]?.job ?? o
 /** This order doesn't change when a job fails again. */
 const newestFirst = (a: AttentionRow, b: AttentionRow): number =>
   b.sinceMs - a.sinceMs || (jobOf(a) < jobOf(b) ? -1 : 1);
-
-const countRuns = (jobs: readonly UndoneJob[]): number => jobs.reduce((sum, { runs }) => sum + runs, 0);
 
 function totalsJson(attention: Attention) {
   const rowsOfJobs = [...attention.rowOfJob.values()];
@@ -156,13 +163,16 @@ function rowJson(
   const all = [...own, ...blocked];
   const oldest = affected.length > 1 ? undefined : own[0]?.oldest;
   const blocks = blocked.slice(0, limits.namedJobsOfRow).map(({ job }) => job);
+  const cause = problemJson(row, situation);
+  const blockedRuns = countRuns(blocked);
   return {
     group,
     job: jobOf(row),
-    cause: problemJson(row, situation),
+    cause,
+    solution: solve({ ...situation, caller }, { cause, affected, work: own, blockedRuns }),
     problem_jobs: problem?.jobs.length ?? 0,
     runs: countRuns(all),
-    blocked_runs: countRuns(blocked),
+    blocked_runs: blockedRuns,
     repeatable: own.reduce((sum, { repeatable }) => sum + repeatable, 0),
     jobs: all.length > limits.namedJobsOfRow ? undefined : all.map(({ job }) => job),
     error: problem === undefined && oldest !== undefined ? errorOf(sources.state, oldest) : undefined,

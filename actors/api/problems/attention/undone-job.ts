@@ -16,3 +16,5 @@ export interface UndoneJob {
 }
 
 export type UndoneByJob = ReadonlyMap<JobName, UndoneJob>;
+
+export const countRuns = (jobs: readonly UndoneJob[]): number => jobs.reduce((sum, { runs }) => sum + runs, 0);

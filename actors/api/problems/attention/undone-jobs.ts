@@ -59,7 +59,7 @@ function* readUndoneJobs(sources: JobSources): TimeSliced<UndoneByJob> {
   return jobs;
 }
 
-function addTally(sources: JobSources, jobs: Map<JobName, UndoneJob>, tally: JobTally, earlier: number): void {
+export function addTally(sources: JobSources, jobs: Map<JobName, UndoneJob>, tally: JobTally, earlier: number): void {
   const { oldest, listed: runs, repeatable, unblocked, parents } = tally;
   const job = jobOfInstance(oldest.job);
   const isBlocked = unblocked === 0 && awaitsListedWork(sources.state, oldest);

@@ -8,13 +8,12 @@ import { capital, countText, locale } from '../../format/formats.ts';
 import { chainPath, undonePath } from '../../format/job-state.ts';
 import { type StateName, stateWords } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { RerunButton, stateOf, useAskedFor } from '../reruns/not-repeated.tsx';
+import { stateOf, useAskedFor } from '../reruns/not-repeated.tsx';
 import { AcknowledgeButton, remarkOf, UnacknowledgeButton } from './acknowledge.tsx';
 import { hasOutput, Output } from './output.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { RowRuns } from './row-runs.tsx';
-import { useWorkOf } from './row-work.ts';
-import { Solution } from './solution.tsx';
+import { SolutionButton } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
 import {
   blocksWords,
@@ -179,28 +178,39 @@ function Actions({
   renew,
   onRefusal,
 }: Props & { readonly onRefusal: (message: string) => void }) {
-  const { job, cause, oldest } = row;
-  const work = useWorkOf(row, owner);
+  const { job, cause, oldest, solution, jobs: names } = row;
   const ownRuns = row.runs - row.blocked_runs;
   const ofJob = useAskedFor({ job });
-  const mayRerun = oldest?.actions.includes('rerun') === true;
-  const rerun = row.runs === 1 ? { runs: work.runs } : work.all;
+  const ofCause = useAskedFor(cause === undefined ? { job } : { problem: cause.id, owner });
+  const all = names === undefined ? ofCause : { selector: { names: [...names] } };
+  const [action] = solution.actions;
   return (
     <>
       {cause?.acknowledged === null && (
         <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => acknowledge(cause)} />
       )}
       {cause?.acknowledged != null && <UnacknowledgeButton cause={cause} renew={renew} />}
-      {cause !== undefined && <Solution cause={cause} owner={owner} work={work} renew={renew} onRefusal={onRefusal} />}
-      {cause === undefined && mayRerun && (
-        <RerunButton asked={rerun} className="button">
-          Rerun<span className="only-reader">: {job}</span>
-        </RerunButton>
+      {action !== undefined && (
+        <SolutionButton
+          solution={solution}
+          action={action}
+          cause={cause}
+          all={all}
+          job={job}
+          renew={renew}
+          onRefusal={onRefusal}
+        />
       )}
       {oldest === undefined ? (
         <span className="no-menu" />
       ) : (
-        <WorkMenu about={job} asked={ownRuns === 1 ? { runs: work.runs } : ofJob} count={ownRuns} run={oldest} />
+        <WorkMenu
+          about={job}
+          of={oldest}
+          asked={ownRuns === 1 ? { runs: [oldest] } : ofJob}
+          count={ownRuns}
+          run={oldest}
+        />
       )}
     </>
   );

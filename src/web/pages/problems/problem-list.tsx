@@ -1,6 +1,7 @@
 import { useRef, useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import type { Attention, AttentionRow } from '../../../../dist/api-types.d.ts';
+import { allows } from '../../api/offers.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Nothing } from '../../components/nothing.tsx';
 import { countText, locale } from '../../format/formats.ts';
@@ -145,12 +146,6 @@ export function ProblemList({ attention, owner, hasOthers, renew, showMore }: Pr
   );
 }
 
-/** The runs of a heartbeat, for example, can only be dismissed. Rows that aren't loaded may have others. */
-function mayRerunAny({ groups, rows }: Attention): boolean {
-  const isWhole = rows.length === groups.open.rows + groups.acknowledged.rows + groups.earlier.rows;
-  return !isWhole || rows.some(({ repeatable, oldest }) => repeatable > 0 || oldest?.actions.includes('rerun'));
-}
-
 function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
   const { runs } = attention;
   const all = useAskedFor({ owner });
@@ -159,13 +154,13 @@ function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
     <div className="section-head">
       <h2>{countText(runs, 'run')} not done</h2>
       <span className="push" />
-      {runs > 0 && mayRerunAny(attention) && (
+      {allows(attention, 'rerun') && (
         <RerunButton asked={{ ...all, acknowledged }} className="button main">
           <Icon name="repaired" />
           Rerun all…
         </RerunButton>
       )}
-      {runs > 0 && <WorkMenu about={countText(runs, 'run')} asked={all} count={runs} />}
+      <WorkMenu about={countText(runs, 'run')} of={attention} asked={all} count={runs} />
     </div>
   );
 }

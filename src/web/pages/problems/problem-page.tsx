@@ -17,11 +17,11 @@ import { isWebPage } from '../../format/web-page.ts';
 import { NodeGroups } from '../jobs/job/nodes/node-table.tsx';
 import { notificationsPath } from '../notifications/channels.ts';
 import { recipientWords } from '../notifications/recipient-words.ts';
-import { NotRepeated, RerunButton, useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
+import { NotRepeated, useAskedFor } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useAttention, useProblem, useRenewProblems } from './count.tsx';
 import { DetailsLink } from './details-link.tsx';
-import { isSolvedByRerun, Solution } from './solution.tsx';
+import { SolutionButton } from './solution.tsx';
 import { detailOf, problemPath, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
@@ -43,6 +43,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   const title = plainError(problem.title);
   const {
     cause,
+    solution,
     node,
     resolved_at: resolvedAt,
     acknowledged,
@@ -53,13 +54,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
     actions,
     not_repeated: unrepeated,
   } = problem;
-  const asked = useAskedFor({ problem: problem.id });
-  const repeatable = useNotRepeated({ problem: problem.id }, 0).answer?.body.repeatable ?? unrepeated.total;
+  const all = useAskedFor({ problem: problem.id });
   const knownBlockedRuns = useBlockedRuns(problem);
   const isCounted = knownBlockedRuns !== undefined;
   const blockedRuns = knownBlockedRuns ?? 0;
   const total = unrepeated.total + blockedRuns;
-  const work = { ...unrepeated, all: asked, total, repeatable: repeatable === 0 ? 0 : repeatable + blockedRuns };
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
@@ -76,14 +75,19 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
           )}
           {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
           {runbooks.length === 1 && runbooks[0] !== undefined && <Runbook url={runbooks[0].runbook} label="Runbook" />}
-          {isCounted && cause !== null && (
-            <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />
-          )}
-          {isCounted && repeatable > 0 && (cause === null || !isSolvedByRerun(cause)) && (
-            <RerunButton asked={asked} className="button">
-              Rerun {countText(total, 'run')}
-            </RerunButton>
-          )}
+          {isCounted &&
+            solution.actions.map((action) => (
+              <SolutionButton
+                key={action}
+                solution={solution}
+                action={action}
+                all={all}
+                total={total}
+                renew={renew}
+                cause={cause ?? undefined}
+                onRefusal={setRefusal}
+              />
+            ))}
           {problem.kind === 'channel' && (
             <Link className="button" href={notificationsPath}>
               View channels

@@ -48,7 +48,7 @@ function RunLine({ run, isInstance }: { readonly run: NotRepeatedRun; readonly i
             Rerun<span className="only-reader">: {about}</span>
           </RerunButton>
         )}
-        <WorkMenu about={about} asked={asked} count={1} run={run} />
+        <WorkMenu about={about} of={run} asked={asked} count={1} run={run} />
       </div>
     </li>
   );

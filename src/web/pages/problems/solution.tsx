@@ -1,127 +1,100 @@
-import { type MouseEvent, type ReactElement, useState } from 'react';
+import { type MouseEvent, useState } from 'react';
 import { Link } from 'wouter';
+import type { Solution } from '../../../../dist/api-types.d.ts';
 import { messageOf } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { useAllows } from '../../api/offers.ts';
-import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
-import { CrontabsLink } from '../../components/crontabs-link.tsx';
-import { FormLink } from '../../components/form-link.tsx';
 import { State } from '../../components/state.tsx';
 import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
-import { timeLimitOf } from '../../format/problem.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { type ListedWork, rerunJobs } from './rerun.ts';
+import { type Asked, failedNodesDialog, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
 
+type Action = Solution['actions'][number];
+
 interface Props {
-  readonly cause: Cause;
-  /** The selected team, or an empty string. */
-  readonly owner: string;
-  readonly work: ListedWork;
+  readonly solution: Solution;
+  readonly action: Action;
+  /** Undefined if no job has the problem any more. */
+  readonly cause: Cause | undefined;
+  /** The request for all runs that are not done. */
+  readonly all: Asked;
+  /** The number of these runs, unless the page already shows it beside the button. */
+  readonly total?: number;
+  /** Tells screen readers which job is meant, if its row has no problem. */
+  readonly job?: string;
   readonly renew: () => Promise<void>;
   readonly onRefusal: (message: string) => void;
 }
 
-/** The button that solves a problem. */
-export const Solution = (props: Props) => remedyOf(props.cause) ?? <Rerun {...props} />;
-
-export const isSolvedByRerun = (cause: Cause): boolean => remedyOf(cause) === null;
-
-/** Returns what to do instead of a rerun. Null if the runs should be repeated. */
-function remedyOf(cause: Cause): ReactElement | null {
-  const { kind, code, state, is_node_down: isNodeDown = false, job_count: count, latest } = cause;
-  const { job, node, execution, since = '', usual_ms: usualMs = null } = latest;
-  if (state === 'slow' && execution !== undefined) {
-    return (
-      <ActionButton
-        job={job}
-        action="stop"
-        className="button danger"
-        onClick={() => askToStop({ id: execution, job_name: job, started_at: since })}
-      >
-        Stop…
-      </ActionButton>
-    );
-  }
-  if (state === 'late') {
-    // The node isn't the cause if the run had to wait for a server, a pool or an earlier run.
-    if (execution !== undefined && code !== 'busy_node' && kind !== 'node')
+/** Shows one of the actions that the server offers for a problem. */
+export function SolutionButton(props: Props) {
+  const { solution, action, cause } = props;
+  if (action === 'rerun') return <Rerun {...props} />;
+  if (cause === undefined) return null;
+  const { job, execution = '', since = '' } = cause.latest;
+  switch (action) {
+    case 'rerun_failed_nodes':
       return (
-        <Link className="button" href={whyPath(job, latest.scheduled_at ?? since)}>
-          Why?
+        <ActionButton
+          of={solution}
+          action={action}
+          className="button"
+          data-run
+          onClick={() => failedNodesDialog.ask({ job })}
+        >
+          Rerun on failed nodes
+        </ActionButton>
+      );
+    case 'stop':
+      return (
+        <ActionButton
+          of={solution}
+          action={action}
+          className="button danger"
+          onClick={() => askToStop({ id: execution, job_name: job, started_at: since })}
+        >
+          Stop…
+        </ActionButton>
+      );
+    case 'wait':
+      return cause.job_count === 1 ? (
+        <ActiveJob job={job} />
+      ) : (
+        <State state="running" label={`${cause.running} running`} />
+      );
+    default: {
+      const [label, path] = linksOf(cause)[action];
+      return (
+        <Link className="button" href={path}>
+          {label}
         </Link>
       );
-    return (
-      <Link className="button" href={node === undefined ? '/nodes' : `/nodes?node=${encodeURIComponent(node)}`}>
-        {node === undefined ? 'View nodes' : 'View node'}
-      </Link>
-    );
+    }
   }
-  if (code === 'no_next_run') {
-    return (
-      <FormLink job={job} className="button" href={`${jobPath(job)}/edit`}>
-        Edit schedule
-      </FormLink>
-    );
-  }
-  // The title is only one of the job's errors, and each may need another repair.
-  if (count === 1 && latest.spread !== undefined) {
-    return (
-      <Link className="button" href={jobPath(job)}>
-        View errors
-      </Link>
-    );
-  }
-  if (kind === 'crontab') {
-    return <CrontabsLink>View crontabs</CrontabsLink>;
-  }
-  // As long as there is no node for the runs, they can't be repeated.
-  if (
-    state === 'never_runs' ||
-    (state === 'missed' && ((code === 'no_node' && cause.lacks_node === true) || isNodeDown))
-  ) {
-    return (
-      <Link className="button" href="/nodes">
-        View nodes
-      </Link>
-    );
-  }
-  // The job usually finishes within its time limit, so something was different this time. A comparison can show what it
-  // was, while a rerun would probably time out, too.
-  if (count === 1 && execution !== undefined && usualMs !== null && timeLimitOf(latest) !== null) {
-    return (
-      <Link className="button" href={`${runPath(job, execution)}/compare`}>
-        Compare runs
-      </Link>
-    );
-  }
-  return null;
 }
 
-function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
-  const { job_count: count, running, latest } = cause;
+function linksOf({ state, latest: { job, node, execution = '', since, scheduled_at: dueAt } }: Cause) {
+  const allNodes = ['View nodes', '/nodes'] as const;
+  return {
+    why: ['Why?', whyPath(job, state === 'late' ? (dueAt ?? since) : dueAt)],
+    compare: ['Compare runs', `${runPath(job, execution)}/compare`],
+    edit_schedule: ['Edit schedule', `${jobPath(job)}/edit`],
+    view_errors: ['View errors', jobPath(job)],
+    view_crontabs: ['View crontabs', '/crontabs'],
+    view_nodes: allNodes,
+    view_node: node === undefined ? allNodes : ['View node', `/nodes?node=${encodeURIComponent(node)}`],
+  } as const;
+}
+
+function Rerun({ solution, cause, all, total, job, renew, onRefusal }: Props) {
   const [isBusy, setBusy] = useState(false);
-  // Without a stored run, as after an import, the page starts the jobs itself.
-  const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
-  const hasOnlyOthers = work.total > 0 && work.repeatable === 0;
-  // The failed runs are stored, but none is listed, so somebody has dismissed them.
-  const isDismissed = work.isCounted !== true && work.total === 0 && Boolean(latest.execution);
-  const mayRerun = useAllows(count === 1 ? latest.job : undefined, 'rerun');
-  if (count === 1 && mayRerun === undefined) return null;
-  if (mayRerun === false || hasOnlyOthers || isDismissed)
-    return (
-      <Link className="button" href={whyPath(latest.job, latest.scheduled_at)}>
-        Why?
-      </Link>
-    );
-  if (idle <= 0)
-    return count === 1 ? <ActiveJob job={latest.job} /> : <State state="running" label={`${count} running`} />;
   const start = async (): Promise<void> => {
     setBusy(true);
-    onRefusal(await rerunJobs(cause, owner, work).then(() => '', messageOf));
+    const asked = solution.runs === undefined ? all : { runs: solution.runs };
+    onRefusal(await rerunOrAsk(asked).then(() => '', messageOf));
     await renew();
     setBusy(false);
   };
@@ -131,8 +104,9 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
     void start();
   };
   return (
-    <ActionButton route="POST /v1/reruns" className="button" data-run disabled={isBusy} onClick={click}>
-      {labelOf(cause, work, idle)}
+    <ActionButton of={solution} action="rerun" className="button" data-run disabled={isBusy} onClick={click}>
+      {labelOf(solution, total)}
+      {cause === undefined && job !== undefined && <span className="only-reader">: {job}</span>}
     </ActionButton>
   );
 }
@@ -154,11 +128,9 @@ function ActiveJob({ job }: { readonly job: string }) {
   );
 }
 
-/** The button must not name another number than its dialog. `idle`: the number of jobs that aren't running. */
-function labelOf({ state, job_count: count }: Cause, work: ListedWork, idle: number): string {
-  const { total, repeatable, jobs, isCounted = false } = work;
-  if (!isCounted && total > 1 && total !== idle && repeatable === total) return `Rerun ${countText(total, 'run')}`;
-  if (count === 1 && jobs <= 1) return state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
-  // The runs may be those of other jobs than the problem has now.
-  return total > 0 && jobs !== idle ? 'Rerun…' : `Rerun ${countText(idle, 'job')}`;
+/** The button must not name another number than its dialog. */
+function labelOf({ job_count: jobs, run_count: runs }: Solution, total: number | undefined): string {
+  if (runs !== undefined && total !== undefined && total !== jobs) return `Rerun ${countText(total, 'run')}`;
+  if (jobs === undefined) return 'Rerun…';
+  return jobs === 1 ? 'Rerun' : `Rerun ${countText(jobs, 'job')}`;
 }

@@ -2,7 +2,7 @@ import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
-import { allows, useMay } from '../../api/offers.ts';
+import { allows, type WithActions } from '../../api/offers.ts';
 import { Icon } from '../../components/icon.tsx';
 import { undonePath } from '../../format/job-state.ts';
 import { useDismissal } from '../reruns/dismiss.tsx';
@@ -12,6 +12,7 @@ import type { NamedStep } from '../runs/nights/steps.ts';
 
 interface Props {
   readonly about: string;
+  readonly of: WithActions<NotRepeatedRun['actions'][number]>;
   readonly asked: Asked;
   readonly count: number;
   /** The oldest run of a row. Undefined for the whole list. */
@@ -25,10 +26,9 @@ function stepOf(run: NotRepeatedRun | undefined): NamedStep | null {
 }
 
 /** The less common actions on work that is not done. */
-export function WorkMenu({ about, asked, count, run }: Props) {
+export function WorkMenu({ about, of, asked, count, run }: Props) {
   const [, navigate] = useLocation();
-  const mayDismissAny = useMay('POST /v1/not-repeated-runs/dismiss');
-  const mayDismiss = run === undefined ? mayDismissAny : allows(run, 'dismiss');
+  const mayDismiss = allows(of, 'dismiss');
   const dismissal = useDismissal({ asked, count });
   // The dialog keeps its step, even if the row is updated.
   const [marking, setMarking] = useState<NamedStep | null>(null);

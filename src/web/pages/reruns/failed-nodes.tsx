@@ -1,12 +1,10 @@
-import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { usePlan } from '../../api/plans.ts';
-import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
 import { FollowingJobs } from '../../components/following-jobs.tsx';
 import { Notice } from '../../components/notice.tsx';
-import { useAttempt } from '../../components/use-attempt.ts';
+import { PlanDialog } from '../../components/plan-dialog.tsx';
 import { capital, countText, pairTexts } from '../../format/formats.ts';
 import { hostNames } from '../crontabs/groups.ts';
 import { ClosedJobs } from './closed-jobs.tsx';
@@ -22,7 +20,6 @@ export function FailedNodesDialog() {
 
 function Question({ job, nodes, onStarted }: FailedNodes) {
   const [isAnyway, setAnyway] = useState(false);
-  const { attempt, error: refusal, isBusy } = useAttempt();
   const path = { job };
   const chosen = nodes === undefined ? {} : { nodes: [...nodes] };
   const { plan, error } = usePlan(
@@ -33,34 +30,26 @@ function Question({ job, nodes, onStarted }: FailedNodes) {
   const submit = async (): Promise<void> => {
     const body = { ...chosen, ...(isAnyway && { anyway: true }) };
     const { headers } = await request('POST /v1/jobs/{job}/run-failed', { path, body });
-    close();
     const rerun = headers.get('Carillon-Rerun');
     if (rerun !== null) started.ask(Number(rerun));
     onStarted?.();
   };
   const closed = plan?.opens_at === undefined ? [] : [{ job, opensMs: Date.parse(plan.opens_at) }];
   return (
-    <Dialog className="dialog" open onClose={close} backdrop={<div className="backdrop" />}>
-      <DialogTitle>Rerun {job} on failed nodes?</DialogTitle>
+    <PlanDialog
+      title={`Rerun ${job} on failed nodes?`}
+      label="Rerun"
+      refusal={error}
+      submit={plan && submit}
+      onClose={close}
+    >
       {plan === undefined ? (
         error === null && <p className="quiet">Checking…</p>
       ) : (
         <PlannedWork job={job} plan={plan} />
       )}
       <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
-      <Problem error={refusal ?? error?.message ?? null} />
-      <div className="dialog-buttons">
-        <DialogDismiss className="button plain">Cancel</DialogDismiss>
-        <button
-          className="button main"
-          type="button"
-          disabled={isBusy || plan === undefined}
-          onClick={() => attempt(submit)}
-        >
-          Rerun
-        </button>
-      </div>
-    </Dialog>
+    </PlanDialog>
   );
 }
 

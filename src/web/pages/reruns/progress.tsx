@@ -3,8 +3,9 @@ import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { usePlan } from '../../api/plans.ts';
 import { ActionButton } from '../../components/action-button.tsx';
-import { Confirm } from '../../components/confirm.tsx';
+import { Confirm, Consequences } from '../../components/confirm.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
@@ -85,10 +86,29 @@ export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
           onConfirm={stop}
           onClose={() => setAsking(false)}
         >
-          <p>{title}: active runs continue, and the others won't start.</p>
+          <WaitingRuns id={id} title={title} />
         </Confirm>
       )}
     </>
+  );
+}
+
+function WaitingRuns({ id, title }: { readonly id: number; readonly title: string }) {
+  const rerun = usePlan(['waiting runs', id], async (signal) => {
+    const path = { rerun: String(id) };
+    return (await request('GET /v1/reruns/{rerun}', { path, query: { steps: 'none' }, signal })).body;
+  });
+  return (
+    <Consequences of={rerun} isRefusal={({ state }) => state !== 'running'}>
+      {({ state, waiting }) => (
+        <p>
+          {title}:{' '}
+          {state === 'running'
+            ? `active runs continue, and ${countText(waiting, 'waiting run')} won't start.`
+            : 'no run waits any more.'}
+        </p>
+      )}
+    </Consequences>
   );
 }
 

@@ -1,5 +1,5 @@
 import type { Operations } from '../../../../dist/api-types.d.ts';
-import { changeJobs } from '../../api/bulk-changes.ts';
+import { changeNow } from '../../api/bulk-changes.ts';
 import { codeOf, request } from '../../api/client.ts';
 import type { Selector } from '../../api/job-selection.ts';
 import { createQuestion } from '../../components/question.ts';
@@ -85,10 +85,7 @@ export const loadPlan = async (asked: Asked): Promise<Plan> =>
 export const countRepeated = ({ steps, further_runs: further = [] }: Plan): number =>
   further.reduce((sum, { runs }) => sum + runs, steps.length);
 
-async function runNow(names: readonly string[]): Promise<void> {
-  const { refusal } = await changeJobs({ action: 'run', names: [...names] }, () => undefined);
-  if (refusal !== null) throw new Error(refusal);
-}
+const runNow = (names: readonly string[]): Promise<void> => changeNow('run', names);
 
 /**
  * A job that fails every few seconds changes the plan before anybody can confirm it. The shown runs are then named one by

@@ -91,9 +91,7 @@ function Retries({ job }: { readonly job: string }) {
   return (
     <div className="planned-filters">
       <span className="quiet">{waiting}</span>
-      <RetryNow job={job} className="button">
-        {waiting}. This starts the next attempt of each planned run of {job} that waits, whatever its key is.
-      </RetryNow>
+      <RetryNow job={job} className="button" />
     </div>
   );
 }

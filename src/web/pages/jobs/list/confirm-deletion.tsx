@@ -69,7 +69,7 @@ function Losses({ plan, total }: { readonly plan: Plan; readonly total: number }
         <p>
           You can restore the {total === 1 ? 'job' : 'jobs'}
           {owing.length > 0 && ' and the work that is not done'} under Activity, with the stored runs and their output.
-          Earlier versions of a definition are lost. Active runs continue.
+          Active runs continue.
         </p>
       )}
     </>

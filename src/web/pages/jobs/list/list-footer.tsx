@@ -113,12 +113,11 @@ interface ActionsProps extends Props {
 }
 
 function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps) {
-  const { names, isAnyDisabled, isAnyEnabled, selectAll, clear } = selection;
+  const { names, offers, selectAll, clear } = selection;
   const mayChange = useMay('POST /v1/bulk-changes/preview');
   const stopAll = () => stop({ jobs: [...names] });
   const act = (kind: ActionKind) => () => start(kind, [...names]);
-  const isUseful: Readonly<Partial<Record<ActionKind, boolean>>> = { enable: isAnyDisabled, disable: isAnyEnabled };
-  const others = mayChange ? lessCommon.filter(({ kind }) => isUseful[kind] !== false) : [];
+  const others = mayChange ? lessCommon.filter(({ kind }) => offers(kind === 'change' ? 'edit' : kind)) : [];
   return (
     <>
       {total !== null && names.size < total && (
@@ -127,7 +126,7 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
         </button>
       )}
       <span className="push" />
-      {selection.isAnyRunnable && (
+      {offers('run') && (
         <ActionButton route="POST /v1/bulk-changes" className="button" onClick={act('run')}>
           <Icon name="run" />
           Run

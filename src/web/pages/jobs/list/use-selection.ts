@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
-import { allows } from '../../../api/offers.ts';
+import { allows, type JobAction } from '../../../api/offers.ts';
 import { toggled } from '../../../components/toggled.ts';
 import { type JobFilter, queryOf } from './job-filter.ts';
 import { isExactly } from './steady-order.ts';
@@ -13,15 +13,10 @@ export interface Selection {
   readonly names: ReadonlySet<string>;
   /** Whether exactly the jobs in the list are selected. */
   readonly isWholeList: boolean;
-  /**
-   * Whether any of the selected jobs is disabled, and whether any is enabled. Jobs that aren't loaded count as enabled.
-   */
-  readonly isAnyDisabled: boolean;
-  readonly isAnyEnabled: boolean;
+  /** Whether the server offers an action for a selected job. For jobs that aren't loaded, it decides when it is asked. */
+  readonly offers: (action: JobAction) => boolean;
   /** Whether any of the selected jobs may be running. Jobs that aren't loaded count as running. */
   readonly isAnyRunning: boolean;
-  /** False if none of the selected jobs can be started. */
-  readonly isAnyRunnable: boolean;
   readonly toggle: (name: string) => void;
   /** Selects the given job, and all jobs between it and the last selected one. */
   readonly selectTo: (name: string) => void;
@@ -42,11 +37,9 @@ export function useSelection(filter: JobFilter, { total, loaded }: Listed): Sele
   return {
     names,
     isWholeList: names.size > 0 && isExactly(names, total, loaded()),
-    isAnyDisabled: known.some(({ disabled }) => disabled),
-    isAnyEnabled: known.length < names.size || known.some(({ disabled }) => !disabled),
+    offers: (action) => known.length < names.size || known.some((job) => allows(job, action)),
     isAnyRunning:
       known.length < names.size || known.some(({ runs = [] }) => runs.some(({ state }) => state === 'running')),
-    isAnyRunnable: known.length < names.size || known.some((job) => allows(job, 'run')),
     toggle: (name) => {
       setLatest(name);
       setNames((before) => toggled(before, name));

@@ -24,7 +24,7 @@ import { ChosenJob } from './chosen-job.tsx';
 import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
-import { type Neighbour, runsToRepeat } from './rows.ts';
+import type { Neighbour } from './rows.ts';
 import { ChainViews } from './views.tsx';
 
 /** Shows which jobs run after which, and how one run of this chain went. */
@@ -74,7 +74,8 @@ function Chain({ name }: { readonly name: string }) {
     { path: { job: name }, concerns: ({ job = '' }) => graph?.jobs.has(job) ?? true },
   );
   const { chain, neighbours = [] } = answer?.body ?? {};
-  const failed = chain === undefined ? [] : runsToRepeat(chain);
+  const failed = chain?.not_repeated ?? [];
+  const repeatable = failed.filter((run) => allows(run, 'rerun'));
   const problems = useProblemsOf(failed[0]?.job ?? '');
   const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
   const failure = graphError ?? runError;
@@ -141,8 +142,8 @@ function Chain({ name }: { readonly name: string }) {
             View problem
           </Link>
         )}
-        {chain?.not_repeated.some((run) => allows(run, 'rerun')) && failed.length > 0 && (
-          <RerunButton asked={{ runs: failed }} className="button">
+        {repeatable.length > 0 && (
+          <RerunButton asked={{ runs: repeatable }} className="button">
             Rerun
           </RerunButton>
         )}

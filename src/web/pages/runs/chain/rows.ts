@@ -1,18 +1,9 @@
 import type { Operations } from '../../../../../dist/api-types.d.ts';
-import type { RunToStart } from '../../reruns/start.ts';
 
 export type Chain = Operations['GET /v1/runs/{run}/chain']['answer'];
 export type ChainRun = Chain['runs'][number];
 
 export type Neighbour = Operations['GET /v1/jobs/{job}/chains']['answer']['neighbours'][number];
-
-/** Returns the runs whose repetition continues the chain: those whose work is missing, and those that were stopped. */
-export function runsToRepeat({ runs, not_repeated: unrepeated }: Chain): readonly RunToStart[] {
-  const stopped = runs.filter(
-    ({ run, state }) => (state === 'stopped' || state === 'replaced') && !runs.some(({ repeats }) => repeats === run),
-  );
-  return [...unrepeated, ...stopped.filter(({ job }) => !unrepeated.some((one) => one.job === job))];
-}
 
 /** A part of the time axis, from 0 (its beginning) to 1 (its end). */
 export interface Span {

@@ -5,6 +5,7 @@ import { ActionButton } from '../../../components/action-button.tsx';
 import { Confirm } from '../../../components/confirm.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { IfStillOffered } from '../../../components/key-offer.tsx';
 import { RetryNow } from '../../../components/retry-now.tsx';
 import { askToStop } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
@@ -24,11 +25,7 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
   const nextAttempt = phase === 'retrying' || undefined;
   return (
     <>
-      {allows(work, 'retry') && (
-        <RetryNow job={job} runKey={key} className="button main">
-          The next attempt of the run with the key <b>{key}</b> starts now.
-        </RetryNow>
-      )}
+      {allows(work, 'retry') && <RetryNow job={job} runKey={key} className="button main" />}
       {listed !== undefined && allows(work, 'rerun') && (
         <RerunButton asked={{ runs: [listed] }} className="button main">
           <Icon name="run" />
@@ -76,9 +73,9 @@ export function CancelPlan({
           onConfirm={() => attempt(cancel)}
           onClose={() => setAsking(false)}
         >
-          <p>
+          <IfStillOffered job={job} runKey={key} action="cancel">
             The run of {job} with the key <b>{key}</b> gets no further attempt, and won't be listed as not done.
-          </p>
+          </IfStillOffered>
         </Confirm>
       )}
     </>

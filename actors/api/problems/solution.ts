@@ -1,0 +1,142 @@
+/* What a caller can do about a problem, or about runs that are not done. Pages offer exactly these actions. */
+
+import type { JobName } from '../../../src/common/units.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { noNodeReason } from '../../../src/state/nodes/live-tags.ts';
+import { rerunLimits } from '../../../src/state/reruns/limits.ts';
+import { actionsOfJob, isRepeatable, offered } from '../access/actions.ts';
+import { type Caller, mayUse } from '../access/authentication.ts';
+import { liveTagsOf } from '../nodes/member-views.ts';
+import { timeOf } from '../server/answers.ts';
+import { countRuns, type UndoneJob } from './attention/undone-job.ts';
+import { problemListLimits } from './limits.ts';
+import type { OwnedJob } from './open-problems.ts';
+import type { ShownCause, solutionSchema } from './problem-schemas.ts';
+import { isRunning, jobProblemJson, type Situation } from './problem-views.ts';
+
+type Solution = ValueOf<typeof solutionSchema>;
+type Action = Solution['actions'][number];
+type CallerSituation = Situation & { readonly caller: Caller | null };
+
+interface Trouble {
+  /** Undefined if no job has the problem any more. */
+  readonly cause: ShownCause | undefined;
+  readonly affected: readonly OwnedJob[];
+  readonly work: readonly UndoneJob[];
+  /** Number of runs of later jobs that the request for the work also selects. */
+  readonly blockedRuns: number;
+}
+
+export function solve(situation: CallerSituation, trouble: Trouble): Solution {
+  const { cause, work } = trouble;
+  if (cause === undefined) return rerunOfWork(situation, trouble) ?? { actions: [] };
+  const remedy = findRemedy(situation, cause);
+  if (remedy === null) return rerunOfProblem(situation, cause, trouble);
+  const actions = mayTake(situation, cause.latest.job as JobName, remedy) ? [remedy] : [];
+  if (!mayRerunAny(situation, work)) return { actions };
+  return { actions: [...actions, 'rerun'], run_count: countIfAllStart(work) };
+}
+
+/** Returns what helps more than a rerun. Null if the runs should be repeated. */
+function findRemedy(situation: Situation, cause: ShownCause): Action | null {
+  const { kind, code, state, job_count: jobs, latest } = cause;
+  const hasRun = latest.execution !== undefined;
+  if (state === 'slow' && hasRun) return 'stop';
+  // The node isn't the cause if the run had to wait for a server, a pool or an earlier run.
+  if (state === 'late') return hasRun && code !== 'busy_node' && kind !== 'node' ? 'why' : 'view_node';
+  if (code === 'no_next_run') return 'edit_schedule';
+  // The title is only one of the job's errors, and each may need another repair.
+  if (jobs === 1 && latest.spread !== undefined) return 'view_errors';
+  if (kind === 'crontab') return 'view_crontabs';
+  if (state === 'never_runs' || (state === 'missed' && lacksNode(situation, cause))) return 'view_nodes';
+  // The job usually finishes within its time limit, so something was different this time. A comparison can show what it
+  // was, while a rerun would probably time out, too.
+  const hasTimedOut = latest.ending?.code === 'time_limit' && latest.ending.value !== '';
+  return jobs === 1 && hasRun && hasTimedOut && latest.usual_ms != null ? 'compare' : null;
+}
+
+/** As long as there is no node for the missed runs, they can't be repeated. */
+function lacksNode({ state, cluster }: Situation, cause: ShownCause): boolean {
+  if (cause.is_node_down === true) return true;
+  const job = cause.code === 'no_node' ? state.job(cause.latest.job as JobName) : undefined;
+  return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
+}
+
+function mayTake(situation: CallerSituation, job: JobName, remedy: Action): boolean {
+  if (remedy === 'stop') return isOffered(situation, job, 'stop');
+  if (remedy === 'edit_schedule') return isOffered(situation, job, 'edit');
+  return remedy !== 'view_crontabs' || mayUse(situation.caller, 'admin');
+}
+
+/** The role is checked first, because reading the jobs of a large problem takes longer. */
+function isOffered({ state, caller }: CallerSituation, name: JobName, action: 'stop' | 'edit' | 'rerun'): boolean {
+  const job = hasRole(caller, name, action) ? state.job(name) : undefined;
+  return job !== undefined && actionsOfJob(caller, job).includes(action);
+}
+
+const hasRole = (caller: Caller | null, job: JobName, action: 'stop' | 'edit' | 'rerun' | 'dismiss'): boolean =>
+  offered(caller, job, { stop: true, edit: true, rerun: true, dismiss: true }).includes(action);
+
+function mayRerunAny(
+  { state, caller }: Pick<CallerSituation, 'state' | 'caller'>,
+  work: readonly UndoneJob[],
+): boolean {
+  return work.some(({ job: name, repeatable, oldest }) => {
+    if (!hasRole(caller, name, 'rerun')) return false;
+    if (repeatable > 0) return true;
+    // A run that is only blocked is repaired by repeating its parents.
+    const job = oldest.state === 'blocked' ? state.job(oldest.job) : undefined;
+    return job !== undefined && isRepeatable(job, oldest);
+  });
+}
+
+/** Returns what the caller can do with at least one of these runs. */
+export function actionsOfWork(state: StateReads, caller: Caller | null, work: readonly UndoneJob[]) {
+  const applies = {
+    rerun: mayRerunAny({ state, caller }, work),
+    dismiss: work.some(({ job }) => hasRole(caller, job, 'dismiss')),
+  };
+  return (['rerun', 'dismiss'] as const).filter((action) => applies[action]);
+}
+
+const countIfAllStart = (work: readonly UndoneJob[]): number | undefined =>
+  work.every(({ runs, repeatable }) => repeatable === runs) ? countRuns(work) : undefined;
+
+/** Null if the caller can repeat none of the runs. */
+function rerunOfWork(situation: CallerSituation, { work, blockedRuns }: Trouble): Solution | null {
+  const [first] = work;
+  if (first === undefined || !mayRerunAny(situation, work)) return null;
+  const rerun = { actions: ['rerun'], job_count: work.length, run_count: countIfAllStart(work) } as const;
+  if (countRuns(work) + blockedRuns > 1) return rerun;
+  const { job, atMs, purpose, follows } = first.oldest;
+  const key = follows === undefined ? purpose.key : undefined;
+  return { ...rerun, runs: [{ job, scheduled_at: timeOf(atMs), id: purpose.id, key }] };
+}
+
+function rerunOfProblem(situation: CallerSituation, cause: ShownCause, trouble: Trouble): Solution {
+  const { work, blockedRuns } = trouble;
+  if (cause.running === cause.job_count) return { actions: ['wait'] };
+  // The failed runs are stored, but none is listed, so somebody has dismissed them.
+  const isDismissed = work.length === 0 && cause.latest.execution !== undefined;
+  if (isDismissed) return { actions: ['why'] };
+  if (work.length === 0 || work.length > rerunLimits.rerunSteps) return rerunOfLatest(situation, trouble.affected);
+  const rerun = rerunOfWork(situation, trouble);
+  if (rerun === null) return { actions: ['why'] };
+  const isOneRun = countRuns(work) + blockedRuns === 1;
+  if (isOneRun && cause.job_count === 1 && cause.state === 'partially_failed')
+    return { actions: ['rerun_failed_nodes'] };
+  // Jobs that have recovered may also have runs that are not done, and running jobs may be left out.
+  return work.length === cause.job_count - cause.running ? rerun : { ...rerun, job_count: undefined };
+}
+
+/** Repeats the latest run of each job, or starts a new one. After an import from Dkron, for example, no run is listed. */
+function rerunOfLatest(situation: CallerSituation, affected: readonly OwnedJob[]): Solution {
+  const runs = [];
+  for (const one of affected) {
+    if (runs.length === problemListLimits.listedProblemJobs) break;
+    if (isRunning(one, situation) || !isOffered(situation, one.job, 'rerun')) continue;
+    runs.push({ job: one.job, scheduled_at: jobProblemJson(one, situation).scheduled_at });
+  }
+  return runs.length === 0 ? { actions: ['why'] } : { actions: ['rerun'], runs, job_count: runs.length };
+}

@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import type { Role } from '../../../../../src/state/access/records.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { NightWorld } from '../../../../support/api/night-world.ts';
+
+const nightly = { schedule: '0 0 2 * * *', timezone: 'UTC' };
+const copies = ['copy-1', 'copy-2', 'copy-3', 'copy-4'];
+
+function afterFailures(jobs: readonly string[], nights = 1, settings: object = {}): NightWorld {
+  const world = new NightWorld('2027-03-01T12:00:00Z');
+  for (const job of jobs) world.save(job, { ...nightly, ...settings });
+  world.behaviour = () => ({ fails: true });
+  world.pass(nights * 24 * 60);
+  world.behaviour = () => undefined;
+  return world;
+}
+
+/** Returns the solution of the only problem, and the actions for all runs. The row and the page of the problem must agree. */
+function offersIn({ api }: NightWorld, ...roles: readonly (readonly [Role, string])[]) {
+  const headers = roles.length === 0 ? {} : personWithRoles(api, ...roles);
+  const get = (target: string) => JSON.parse(textOf(api.send('GET', target, { headers })));
+  const { rows, actions } = get('/v1/attention');
+  expect(rows).toHaveLength(1);
+  const [{ cause, solution }] = rows;
+  expect(get(`/v1/problems/${cause.id}`).solution).toEqual(solution);
+  return { solution, actions };
+}
+
+describe('the solution of a problem', () => {
+  it('names its only run, which the server then repeats', () => {
+    const world = afterFailures(['orders']);
+    const { solution, actions } = offersIn(world);
+    const runs = [{ job: 'orders', scheduled_at: '2027-03-02T02:00:00Z', id: '' }];
+    expect(solution).toEqual({ actions: ['rerun'], runs, job_count: 1, run_count: 1 });
+    expect(actions).toEqual(['rerun', 'dismiss']);
+    expect(world.ask('POST', '/v1/reruns', { runs })[0]).toBeLessThan(300);
+    expect(offersIn(world).solution).toEqual({ actions: ['wait'] });
+  });
+
+  it('counts the jobs and runs of a shared error', () => {
+    const world = afterFailures(copies, 2, { latest_only: false });
+    expect(offersIn(world).solution).toEqual({ actions: ['rerun'], job_count: 4, run_count: 8 });
+  });
+
+  it('has no rerun after its runs were dismissed', () => {
+    const world = afterFailures(copies);
+    world.ask('POST', '/v1/not-repeated-runs/dismiss', { selector: { names: copies } });
+    expect(offersIn(world)).toEqual({ solution: { actions: ['why'] }, actions: [] });
+  });
+
+  it('leaves out the jobs whose runs were dismissed', () => {
+    const world = afterFailures(copies);
+    world.ask('POST', '/v1/not-repeated-runs/dismiss', { selector: { names: copies.slice(1) } });
+    expect(offersIn(world).solution.runs).toMatchObject([{ job: 'copy-1' }]);
+  });
+
+  it.each([
+    ['a viewer', [['viewer', '']], ['why'], []],
+    ['a runner', [['runner', '']], ['rerun'], ['rerun']],
+    [
+      'an operator of other jobs',
+      [
+        ['viewer', ''],
+        ['operator', 'other-'],
+      ],
+      ['why'],
+      [],
+    ],
+  ] as const)('only has what %s may do', (_, roles, ofProblem, ofAllRuns) => {
+    const { solution, actions } = offersIn(afterFailures(copies), ...roles);
+    expect([solution.actions, actions]).toEqual([ofProblem, ofAllRuns]);
+  });
+});
