@@ -31,7 +31,7 @@ fi
 # their commands may depend on it. DKRON_JOB_DIR has a lower precedence than CARILLON_JOB_DIR.
 jobs=${PWD%/*}/jobs
 if [ "${1-}" = agent ] && [ -d "$jobs" ]; then
-  [ -e carillon.data/oldest-release ] || touch carillon.data/has-job-dir 2>/dev/null
+  [ -e carillon.data/oldest-release ] || (umask 077 && touch carillon.data/has-job-dir) 2>/dev/null
   if [ -e carillon.data/has-job-dir ] || [ ! -e carillon.data/oldest-release ]; then
     export DKRON_JOB_DIR="${DKRON_JOB_DIR:-$jobs}"
   fi

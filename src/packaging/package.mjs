@@ -17,7 +17,7 @@ import { oldestGlibc } from './conda.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /**
- * With `--for-tests FOLDER`, the Debian and RPM packages are only built for this machine, without compression and with the
+ * With `--for-tests FOLDER`, the packages are only built for this machine, with little or no compression and with the
  * prebuilt lmdb, which is much faster.
  */
 const isForTests = process.argv.length === 4 && process.argv[2] === '--for-tests';
@@ -159,7 +159,8 @@ async function makeSystemPackages(context, arch) {
   fs.copyFileSync(join(nodeFolder, 'LICENSE'), join(tree, 'LICENSE.node'));
   const archive = join(packages, `${name}.tar.gz`);
   const same = ['--sort=name', `--mtime=@${date}`, '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
-  if (!isForTests) await run(work, env, 'tar', ...same, '--use-compress-program=gzip -n', '-cf', archive, name);
+  const gzip = isForTests ? 'gzip -n --fast' : 'gzip -n';
+  await run(work, env, 'tar', ...same, `--use-compress-program=${gzip}`, '-cf', archive, name);
 
   const layout = {
     ...context,

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { type HttpAnswer, type HttpRequest, send } from '../support/api/http-client.ts';
 import { fewThreads } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
+import { type Container, containerOf, filled } from '../support/services/helm-chart.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { PrivateNetwork } from './support/fleet/private-network.ts';
@@ -15,42 +15,9 @@ const root = path.resolve(import.meta.dirname, '../..');
 /** The ID of the user `node` in the image. */
 const userId = 1_000;
 const secret: Readonly<Record<string, string>> = { encrypt: 'AAECAwQFBgcICQoLDA0ODw==' };
+const manifests = readFileSync(path.join(root, 'src/packaging/kubernetes/carillon.yaml'), 'utf8');
 
 const servers = ['carillon-server-0', 'carillon-server-1', 'carillon-server-2'];
-
-interface Variable {
-  readonly name: string;
-  readonly value?: string;
-  readonly valueFrom?: {
-    readonly fieldRef?: { readonly fieldPath: string };
-    readonly secretKeyRef?: { readonly key: string };
-  };
-}
-
-interface Container {
-  readonly args: readonly string[];
-  readonly env: readonly Variable[];
-}
-
-/** Returns the container of the pods that a StatefulSet or DaemonSet creates. */
-function containerOf(kind: string): Container {
-  const text = readFileSync(path.join(root, 'src/packaging/kubernetes/carillon.yaml'), 'utf8');
-  const all = parseAllDocuments(text).map((document) => document.toJS());
-  return all.find((one) => one?.kind === kind).spec.template.spec.containers[0];
-}
-
-/**
- * Returns the arguments and environment variables of a container. References are replaced as Kubernetes does it for a
- * pod with these fields.
- */
-function filled({ args, env }: Container, fields: Readonly<Record<string, string>>) {
-  const variables: Record<string, string> = {};
-  for (const { name, value, valueFrom } of env) {
-    const given = value ?? fields[valueFrom?.fieldRef?.fieldPath ?? ''] ?? secret[valueFrom?.secretKeyRef?.key ?? ''];
-    if (given !== undefined) variables[name] = given;
-  }
-  return { args: args.map((arg) => arg.replace(/\$\((\w+)\)/g, (_, name) => variables[name] ?? '')), variables };
-}
 
 /** Copies the files that the Dockerfile puts into the image, without development dependencies. */
 function fillImage(folder: string): void {
@@ -89,7 +56,7 @@ class Pods {
     const network = this.#network;
     network.writeHosts(place, { 'carillon-servers': servers.map((server) => this.#pods.get(server)?.place ?? server) });
     const fields = { 'metadata.name': name, 'spec.nodeName': name, 'status.podIP': network.addressOf(place) };
-    const { args, variables } = filled(container, fields);
+    const { args, variables } = filled(container, fields, secret);
     const data = path.join(network.folder, name);
     // A new ext4 disk contains this folder.
     mkdirSync(path.join(data, 'lost+found'), { recursive: true });
@@ -146,8 +113,8 @@ it.runIf(isAsked)(
     if (typeof network === 'string') return skip(network);
     try {
       const pods = new Pods(network);
-      for (const name of servers) pods.start(name, containerOf('StatefulSet'));
-      pods.start('machine1', containerOf('DaemonSet'));
+      for (const name of servers) pods.start(name, containerOf(manifests, 'StatefulSet'));
+      pods.start('machine1', containerOf(manifests, 'DaemonSet'));
       await Promise.all(servers.map((name) => pods.untilReady(name)));
       const leaderOf = async (name: string): Promise<string> => {
         const { text } = await pods.request(name, { method: 'GET', path: '/v1/leader' });
@@ -165,7 +132,7 @@ it.runIf(isAsked)(
 
       expect(await pods.stop(old)).toBe(0);
       // The new pod gets another address.
-      pods.start(old, containerOf('StatefulSet'), 'new');
+      pods.start(old, containerOf(manifests, 'StatefulSet'), 'new');
       await untilRunsAfter(await runs());
       await pods.untilReady(old);
       expect(servers).toContain(await leaderOf(old));

@@ -10,7 +10,7 @@ import { needs, needsRoot, needsSocketOwners } from '../support/processes/progra
 import { readText, repository } from '../support/repository/source-tree.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { expectLockedOut } from './support/stranger.ts';
+import { asStranger, expectLockedOut } from './support/stranger.ts';
 
 const key = Buffer.from('marked-key-16byt').toString('base64');
 const password = 'marked-password';
@@ -89,8 +89,11 @@ describe('another user of the host can neither read nor start anything', {
       await waitUntil(async () => (await asOwner('POST', '/v1/jobs/mine/run')).status === 200, { what: 'a run' });
       await waitUntil(() => existsSync(path.join(work, 'carillon.jobs/notes')), { what: 'the job is running' });
 
-      const installation = { pids: pidsOf(), folders: [work, temporary], secrets: [key, password], inboundPort };
+      const installation = { pids: pidsOf(), secrets: [key, password], apiPort: http, inboundPort };
       const { tcp, udp } = await expectLockedOut(installation);
+      const usable = ['-mindepth', '1', '(', '-readable', '-o', '-writable', ')', '!', '-type', 'l'];
+      const found = await asStranger('sh', '-c', 'find "$@" 2>/dev/null', 'sh', work, temporary, ...usable);
+      expect(found.out).toBe('');
       const forNodes = hasKey ? [gossip, rpc] : [];
       expect(new Set(tcp)).toEqual(new Set([http, ...forNodes, ...(hasInbound ? [inboundPort] : [])]));
       expect(udp).toEqual(hasKey ? [gossip] : []);

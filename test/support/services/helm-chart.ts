@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
+import { parseAllDocuments } from 'yaml';
 
 /** The folder with the manifests and the Helm chart. */
 export const kubernetesFolder = path.resolve(import.meta.dirname, '../../../src/packaging/kubernetes');
@@ -10,6 +11,43 @@ export function renderChart(values: string, namespace = 'default'): string {
   const args = ['template', '--kube-version', '1.34.0', '--namespace', namespace, 'carillon'];
   const chart = path.join(kubernetesFolder, 'chart');
   return execFileSync('helm', [...args, chart, '--values', '-'], { encoding: 'utf8', stdio: 'pipe', input: values });
+}
+
+interface Variable {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: {
+    readonly fieldRef?: { readonly fieldPath: string };
+    readonly secretKeyRef?: { readonly key: string };
+  };
+}
+
+export interface Container {
+  readonly args: readonly string[];
+  readonly env: readonly Variable[];
+}
+
+/** Returns the container of the pods that a StatefulSet or DaemonSet creates. */
+export function containerOf(manifests: string, kind: string): Container {
+  const all = parseAllDocuments(manifests).map((document) => document.toJS());
+  return all.find((one) => one?.kind === kind).spec.template.spec.containers[0];
+}
+
+/**
+ * Returns the arguments and environment variables of a container. References are replaced as Kubernetes does it for a
+ * pod with these fields, and a Secret with these keys.
+ */
+export function filled(
+  { args, env }: Container,
+  fields: Readonly<Record<string, string>>,
+  secret: Readonly<Record<string, string>>,
+) {
+  const variables: Record<string, string> = {};
+  for (const { name, value, valueFrom } of env) {
+    const given = value ?? fields[valueFrom?.fieldRef?.fieldPath ?? ''] ?? secret[valueFrom?.secretKeyRef?.key ?? ''];
+    if (given !== undefined) variables[name] = given;
+  }
+  return { args: args.map((arg) => arg.replace(/\$\((\w+)\)/g, (_, name) => variables[name] ?? '')), variables };
 }
 
 /** A value for each setting, as in the values of users who migrate from Dkron's chart. */
