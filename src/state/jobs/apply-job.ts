@@ -432,7 +432,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   forgetRunKeys(ledger.overlay, name);
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
-  forgetSteps(ledger, name);
+  if (!areRunsKept) forgetSteps(ledger, ledger.idOf(name));
   forgetUnrepeated(ledger, name, 'limited');
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
@@ -508,7 +508,7 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
   forgetUnrepeated(ledger, name, lists);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-  for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, child.name);
+  for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, ledger.idOf(child.name));
   const executions = ledger.runs.executions(name);
   const running = executions.filter(({ state }) => state.result === 'running');
   // A late success still decides when its surplus retry ends.

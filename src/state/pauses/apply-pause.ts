@@ -14,7 +14,6 @@ import { type CommandResult, DONE, refused } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../reruns/records.ts';
-import { resumeParts } from '../runs/absences/absent-parts.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
 import { releaseAfterPause } from '../runs/entrance/release.ts';
@@ -74,8 +73,7 @@ export function applyResumeSchedules(
   }
   // The run that makes up for the due times comes first, because deliveries can wait for it.
   for (const { job } of resumed) releaseDeliveries(ledger, job, nowNs, out);
-  for (const { job } of resumed) resumeParts(ledger, job, out);
-  for (const job of resumed.flatMap((one) => ledger.job(one.job) ?? [])) releaseAfterPause(ledger, job, out);
+  for (const { job } of resumed) releaseAfterPause(ledger, job, out);
   if (ledger.pauses.pausedJobs(pause, 1).length === 0) ledger.pauses.delete(pause);
   return DONE;
 }

@@ -30,7 +30,7 @@ export interface Timed {
   readonly rules: Pick<JobRules, 'dueTimes' | 'defaultTimezone' | 'offsetSeconds'>;
 }
 
-type Stored = Pick<JobRecord, 'highWaterMs' | 'effectiveFromMs' | 'movedUntilMs'>;
+type Stored = Pick<JobRecord, 'highWaterMs' | 'effectiveFromMs' | 'movedUntilMs' | 'returnedMs'>;
 
 /** Null if the edit neither repeats nor drops a run. `rules` are those before the edit. */
 export function effectsOfEdit(
@@ -58,8 +58,9 @@ function compareTimes(stored: Stored, before: Timed, after: Timed, nowMs: WallMs
   if (oldMs === undefined || oldPeriod(oldMs) <= donePeriod) return null;
   const owed = oldPeriod(oldMs);
   if (newMs !== undefined && newPeriod(newMs) <= owed) return null;
-  // A new job owes nothing for the time before its creation.
-  const sinceMs = stored.highWaterMs || stored.effectiveFromMs;
+  // A new job owes nothing for the time before its creation. One that a restore or an undo has brought back isn't new.
+  const createdMs = stored.effectiveFromMs === stored.returnedMs ? 0 : stored.effectiveFromMs;
+  const sinceMs = stored.highWaterMs || createdMs;
   const passed = firstTimes(after, wallMs(Math.max(sinceMs, nowMs - 2 * gapMs)));
   const droppedMs = passed.find((atMs) => atMs <= nowMs && newPeriod(atMs) === owed);
   return droppedMs === undefined ? null : { repeatedMs: wallMs(0), droppedMs };

@@ -124,6 +124,27 @@ describe('cycles that are brought together take turns', () => {
     expect(sequenceSince(cluster, 0)).toEqual([1, 2, 3].flatMap(() => ['extract 0', 'load 0']));
   });
 
+  it('if a manual run has to wait for one that has started at once, and no later one overtakes it', slow, async () => {
+    const { cluster } = await scene();
+    const params = { commit: { default: '' } };
+    await cluster.apply([step('extract', { schedule: '@manually', concurrency: 'queue', params }), load]);
+    cluster.script = () => ({ runMs: 10_000 });
+    for (const commit of ['a', 'b']) await cluster.must(`run extract --param commit=${commit} --detach`);
+    await cluster.runFor(15_000);
+    await cluster.must('run extract --param commit=c --detach');
+    await cluster.runTo(at('00:03'));
+    expect(sequenceSince(cluster, 0)).toEqual([1, 2, 3].flatMap(() => ['extract 0', 'load 0']));
+    expect(cluster.starts.flatMap((start) => start.params.commit ?? [])).toEqual(['a', 'b', 'c']);
+  });
+
+  it('if a due run has waited long in the queue behind a late one', slow, async () => {
+    const { cluster } = await scene();
+    await cluster.apply([{ ...extract, schedule: '1,2,4 0 * * *', concurrency: 'queue' }, load]);
+    cluster.script = ({ job }) => ({ runMs: job === 'extract' ? 130_000 : 5_000 });
+    await cluster.runTo(at('00:09'));
+    expect(sequenceSince(cluster, at('00:04'))).toEqual(['load 2', 'extract 4', 'load 4']);
+  });
+
   it('if a pause has held their deliveries', full, async () => {
     const { cluster } = await scene();
     await cluster.apply([{ name: 'extract', command: 'x', env: datedEnv, trigger: { from: 'url' } }, load]);

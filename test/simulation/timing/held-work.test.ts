@@ -90,6 +90,29 @@ describe('a pause that begins after the request', () => {
     await cluster.runTo(at('00:09'));
     expect(starts().slice(3)).toEqual(['00:04 for 00:01', '00:07 for 00:02', '00:07 for 00:03']);
   });
+
+  it('holds a manual run that waits for its pool', slow, async () => {
+    const { cluster, starts } = await scene();
+    await cluster.ask('PUT', '/v1/pools/one', { size: 1 });
+    await cluster.apply(['other', 'work'].map((name) => ({ name, schedule: '@manually', command: 'x', pool: 'one' })));
+    cluster.script = () => ({ runMs: 30_000 });
+    for (const name of ['other', 'work']) await cluster.must(`run ${name} --detach`);
+    await cluster.runFor(5_000);
+    await cluster.must('pause work --until 00:03');
+    await cluster.runTo(at('00:05'));
+    expect(starts()).toEqual(['00:03 for 00:00']);
+  });
+
+  it('releases its work although the job is due at its very end', slow, async () => {
+    const { cluster, save, starts } = await scene();
+    await save({ schedule: '3 0 * * *', concurrency: 'queue' });
+    cluster.script = () => ({ runMs: 20_000 });
+    for (let count = 0; count < 2; count += 1) await cluster.must('run work --detach');
+    await cluster.runFor(5_000);
+    await cluster.must('pause work --until 00:03');
+    await cluster.runTo(at('00:06'));
+    expect(starts().toSorted()).toEqual(['00:00 for 00:00', '00:03 for 00:00', '00:03 for 00:03']);
+  });
 });
 
 describe('while a run waits for its hours', () => {

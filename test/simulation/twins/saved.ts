@@ -15,6 +15,32 @@ const after = (...jobs: readonly string[]) => ({ ...onA1, after: { jobs } });
 
 export const savedHistories: readonly SavedHistory[] = [
   {
+    title: 'an old step is repeated after its chain was deleted and brought back',
+    pair: 'retention',
+    history: {
+      jobs: { r: { ...onA1, schedule: '1,4 0 * * *' }, w: after('$r'), p: after('$r'), c: after('$w', '$p') },
+      steps: [
+        [4, 'delete'],
+        [5, 'undo deletion'],
+        [10, 'carillon', 'rerun --job $c@ --for 2026-01-01T00:01 --run'],
+      ],
+      rounds: 11,
+    },
+  },
+  {
+    title: 'an edit drops the first day of a restored job',
+    pair: 'restore',
+    history: {
+      jobs: { w: { ...onA1, latest_only: false, schedule: '3 0 * * *' } },
+      steps: [
+        [4, 'carillon', 'jobs move $w --by=2m --yes'],
+        [6, 'backup'],
+        [7, 'edit', 'w', { retries: 1 }],
+      ],
+      rounds: 8,
+    },
+  },
+  {
     title: 'the failed manual run of a step that follows its parent is repeated',
     pair: 'per_node',
     history: {

@@ -23,16 +23,9 @@ export function drawHistory(seed: number): History {
   return seed < FIRST_SEED_OF_DAYS ? drawMinutes(seed) : drawDays(seed);
 }
 
-/** Faults that aren't fixed yet. The test expects them, so remove a seed together with its fix. */
-export const disagreeingSeeds: ReadonlyMap<number, string> = new Map([
-  [207, 'with a short retention, the rerun of an old step is refused after its chain was deleted and brought back'],
-  [230, 'with `concurrency: queue`, a due run that has waited starts beside the later steps of the run before it'],
-  [244, 'with `hours`, a host that returns during a pause repeats an earlier due time than without them'],
-]);
-
 /** All of these are known to agree: about 100 histories of minutes, as many of days, and some of each with `hours` or batches. */
 export const agreeingSeeds = {
-  minutes: [...range(1, 38), 45, 77, ...range(200, 259)].filter((seed) => !disagreeingSeeds.has(seed)),
+  minutes: [...range(1, 38), 45, 77, ...range(200, 259), 407],
   days: [...range(FIRST_SEED_OF_DAYS, 1_100), ...range(1_200, 1_219), 7_325, 7_328],
   hours: [...range(10_001, 10_012), ...range(11_001, 11_012)],
   batches: [...range(20_009, 20_014), ...range(21_017, 21_030)],

@@ -4,13 +4,11 @@ import { checkSeed } from './check-seed.ts';
 import { describeDifference, playTwins } from './compare.ts';
 import { knownDifferences } from './known.ts';
 import { savedHistories } from './saved.ts';
-import { chosenSeeds, disagreeingSeeds } from './seeds.ts';
+import { chosenSeeds } from './seeds.ts';
 
 const options = { timeout: 600_000 };
 
 it.each(chosenSeeds())('twins do the same work (seed %i)', options, (seed) => checkSeed(seed));
-
-it.fails.each([...disagreeingSeeds])('seed %i is known to disagree: %s', options, (seed) => checkSeed(seed));
 
 it.each(knownDifferences)('known difference: $title', options, async ({ pair, history, fact }) => {
   const { differences } = await playTwins(history, [pair]);

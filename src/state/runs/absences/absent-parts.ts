@@ -1,4 +1,4 @@
-import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { type NodeName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -14,7 +14,7 @@ import type { EndedRun, Run, RunRef, UnplacedWork, WorkRef } from '../records.ts
 import { isRunResult, isStoppedResult, newlyAbsentNodes } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
-import { dropWork, waitingWorkOf } from '../waiting/drop-work.ts';
+import { dropWork } from '../waiting/drop-work.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
 
 /*
@@ -137,14 +137,6 @@ export function catchUpOf(ledger: Ledger, job: JobRecord, run: EndedRun, nowNs: 
     runnable: run.runnable,
   } as const;
   return [{ origin: { type: 'absent_parts' }, run: request }];
-}
-
-/** Called at the end of a pause. The dispatcher learns again of the parts that have waited through it. */
-export function resumeParts(ledger: Ledger, name: JobName, out: Change[]): void {
-  const job = ledger.job(name);
-  if (job === undefined) return;
-  for (const work of waitingWorkOf(ledger, name))
-    if (work.isPart === true && work.waits === null) openUnplacedWork(ledger, work, job, out);
 }
 
 /** A run doesn't wait for dead nodes, but they still owe their parts. A manual run is only for the nodes that are there. */

@@ -94,11 +94,13 @@ export function putStep({ overlay }: Ledger, job: JobName, step: ChainStep): voi
   counts.put(jobId, count);
 }
 
-/** Called when a job is deleted, or the history of one of its parents. */
-export function forgetSteps(ledger: Ledger, job: JobName): void {
-  const [steps, counts] = [ledger.overlay.table('chainSteps'), ledger.overlay.table('chainStepCounts')];
-  const jobId = ledger.idOf(job);
+/** Called when the runs of a deleted job can no longer return, or when the history of one of its parents is deleted. */
+export function forgetSteps({ overlay }: Pick<Ledger, 'overlay'>, jobId: string): void {
+  const [steps, counts] = [overlay.table('chainSteps'), overlay.table('chainStepCounts')];
   if (counts.get(jobId) === undefined) return;
-  for (const { purpose } of readSteps(ledger.runs.reads, job)) steps.delete(stepKey(jobId, purpose));
+  steps.visit(`${jobId}\0`, (key) => {
+    steps.delete(key);
+    return true;
+  });
   counts.delete(jobId);
 }

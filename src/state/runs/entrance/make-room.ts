@@ -15,7 +15,9 @@ import { because } from '../reasons/reasons.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { isEarlier } from '../storage/attempt-reads.ts';
+import { hasTurns } from '../turns/join-line.ts';
 import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf, withMissed } from '../waiting/drop-work.ts';
+import { releaseAfterPause } from './release.ts';
 import type { StartRequest } from './requests.ts';
 import { alwaysGetsPlace, appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
 
@@ -24,9 +26,11 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
   const { origin, run } = request;
   if (origin.type === 'schedule' && ledger.pauses.all.length > 0) {
     // The job runs now, so it doesn't have to run again because of a pause that has just ended.
-    for (const pause of ledger.pauses.endedFor(job.name, run.scheduledAtMs))
-      yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
+    const ended = ledger.pauses.endedFor(job.name, run.scheduledAtMs);
+    for (const pause of ended) yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
     forgetEndedPauses(ledger, job, run.scheduledAtMs, forDueTime(run.scheduledAtMs), out);
+    // These pauses no longer know of the job, so their end wouldn't release its work.
+    if (ended.length > 0 && hasTurns(ledger)) releaseAfterPause(ledger, job.name, out);
   }
   if (job.openRuns > 0 && isExclusive(job) && run.awaits === undefined && appliesTo(startRules.forbid, origin.type))
     yield* endIdleRuns(ledger, job, run.nowNs, out);

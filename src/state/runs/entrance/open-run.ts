@@ -20,9 +20,9 @@ import { isPlanned } from '../planned/planned-record.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { storedOriginOf } from '../timing/origins.ts';
-import { hasTurns } from '../turns/join-line.ts';
+import { drawActiveRunsIntoLine, hasTurns } from '../turns/join-line.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
-import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
+import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
 import { completeInput, findGivenParams } from './given-params.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
@@ -43,6 +43,8 @@ export function openRun(
     openDone(ledger, job, run, runStamp, out);
     return { type: 'starts', runStamp };
   }
+  const isBehindOtherRuns = awaitsManualTurn(ledger, request);
+  if (isBehindOtherRuns) drawActiveRunsIntoLine(ledger, job);
   if (run.awaits !== undefined) {
     openHeld(ledger, job, { origin, run }, runStamp, out);
     return { type: 'queued', runStamp };
@@ -51,9 +53,11 @@ export function openRun(
     openWithoutNode(ledger, job, { ...run, awaits: 'turn', closing: undefined }, runStamp, null, out);
     return { type: 'queued', runStamp };
   }
-  if (awaitsManualTurn(ledger, request)) {
+  if (isBehindOtherRuns) {
     // Nodes and hours are looked at again when it is the turn of the run.
-    openWithoutNode(ledger, job, { ...run, absentNodes: undefined, closing: undefined }, runStamp, 'queue', out);
+    const later = { ...run, absentNodes: undefined, closing: undefined };
+    if (wouldOverlap(ledger, job.name)) openWithoutNode(ledger, job, later, runStamp, 'queue', out);
+    else openWithoutNode(ledger, job, { ...later, awaits: 'turn' }, runStamp, null, out);
     return { type: 'queued', runStamp };
   }
   const waitsFor = waitForOtherRuns(ledger, job, request);

@@ -1,5 +1,5 @@
 import { assertNever } from '../../../common/assert.ts';
-import { wallNsOf } from '../../../common/units.ts';
+import { type JobName, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -9,7 +9,7 @@ import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { Run, UnplacedWork } from '../records.ts';
 import { hasAnyAttempt } from '../timing/held-work.ts';
-import { dropWork } from '../waiting/drop-work.ts';
+import { dropWork, waitingWorkOf } from '../waiting/drop-work.ts';
 import { currentInput } from './given-params.ts';
 import { findObstacleAtRelease } from './rules.ts';
 
@@ -58,8 +58,15 @@ function hold(ledger: Ledger, { job, work }: Waiting, awaits: 'turn' | 'pause', 
   return false;
 }
 
-/** Called at the end of a pause. The work that it has held takes turns, and then passes the rules once more. */
-export function releaseAfterPause(ledger: Ledger, job: JobRecord, out: Change[]): void {
-  for (const work of job.openRuns === 0 ? [] : ledger.workOf(job.name))
+/**
+ * Called at the end of a pause. The work that it has held takes turns, and then passes the rules once more. The dispatcher
+ * learns again of the parts that have waited through it.
+ */
+export function releaseAfterPause(ledger: Ledger, name: JobName, out: Change[]): void {
+  const job = ledger.job(name);
+  if (job === undefined || job.openRuns === 0) return;
+  for (const work of waitingWorkOf(ledger, name))
+    if (work.isPart === true && work.waits === null) openUnplacedWork(ledger, work, job, out);
+  for (const work of ledger.workOf(name))
     if (work.awaits === 'pause') openUnplacedWork(ledger, { ...work, awaits: 'turn' }, job, out);
 }

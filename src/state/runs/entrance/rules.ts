@@ -22,6 +22,7 @@ import type { Run, Turn, UnplacedWork } from '../records.ts';
 import { lastSuccessMsOf } from '../results/last-success.ts';
 import { originsWith, timeRules } from '../timing/origins.ts';
 import { findPeriodReason, hasExpired } from '../timing/period.ts';
+import { hasManualRunInLine } from '../turns/join-line.ts';
 import { candidateOf, Line } from '../turns/line.ts';
 import { findOutdatedReason, mayBeChosen } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
@@ -238,7 +239,9 @@ export function takesTurns(job: JobRecord, run: NewRun): boolean {
 export function awaitsManualTurn(ledger: Ledger, { origin, run }: StartRequest): boolean {
   const isManual =
     appliesTo(startRules.manualTurn, origin.type) || (origin.type === 'rerun' && origin.kind === 'nodes');
-  return isManual && run.permission !== 'anyway' && wouldOverlap(ledger, run.job);
+  if (!isManual || run.permission === 'anyway') return false;
+  const job = ledger.job(run.job);
+  return wouldOverlap(ledger, run.job) || (job !== undefined && isExclusive(job) && hasManualRunInLine(ledger, job));
 }
 
 /** Whether the run gets a place in a full queue. An older delivery or cycle then gives way. */

@@ -5,12 +5,13 @@ import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { OverlayTable } from '../../machine/overlay.ts';
+import { forgetSteps } from '../chains/step-inputs.ts';
 import { absentRuns, type ExecutionRecord, executionKey, keyOfRun, type Run } from '../records.ts';
 import { limits, retentionAgeMs } from './retention.ts';
 
 /*
  * While the deletion of a job can be undone, its runs are kept in tables of their own, and their outputs stay where they are.
- * Its earlier definitions, which explain these runs, are kept with them.
+ * Its earlier definitions and the inputs of its steps, which explain these runs, are kept with them.
  * The deletion counts the runs in the history, so the history from before is kept too, and replaces that at an undo.
  */
 
@@ -82,10 +83,12 @@ export function forgetRunsOfJob(ledger: Ledger, name: JobName, jobId: string): v
 
 /** Returns the number of deleted records. */
 function forgetKeptRuns({ overlay, runs, changes }: Ledger, name: JobName): number {
-  if (overlay.table('jobsForUndo').get(name) === undefined) return 0;
+  const kept = overlay.table('jobsForUndo').get(name);
+  if (kept === undefined) return 0;
   const prefix = prefixOf(name);
   overlay.table('jobsForUndo').delete(name);
   changes.forgetKept(name);
+  forgetSteps({ overlay }, kept.jobId);
   take(overlay.table('historyForUndo'), prefix);
   take(overlay.table('daysForUndo'), prefix);
   const attempts = take(overlay.table('attemptsForUndo'), prefix);

@@ -14,6 +14,7 @@ import { wasHeld } from '../planned/plan-holds.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, Target, UnplacedWork } from '../records.ts';
 import { keyOfRun } from '../records.ts';
+import { hasTurns } from '../turns/join-line.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from './drop-work.ts';
@@ -119,7 +120,11 @@ function dropUnmatched(ledger: Ledger, { job, run, work, nowNs }: Waiting, out: 
 
 /** The part of a node that returns during a pause waits for its end. The children of the job don't wait with it. */
 function awaitsEndOfPause(ledger: Ledger, { job, run, work, nowNs }: Waiting): boolean {
-  const pauses = work.isPart === true && !ignoresPauses(run) ? activePauses(ledger, job, wallMsOf(nowNs)) : [];
+  if (work.isPart !== true || ignoresPauses(run)) return false;
+  const nowMs = wallMsOf(nowNs);
+  // The run after a pause begins a moment after its end. With `latest_only: true`, it takes the place of this part.
+  const ending = job.latestOnly === true && hasTurns(ledger) ? ledger.pauses.endedFor(job.name, nowMs) : [];
+  const pauses = [...activePauses(ledger, job, nowMs), ...ending];
   if (pauses.length === 0) return false;
   const delaysOthers = work.isCatchUp !== true && (job.dependentJobs !== null || run.failed > 0);
   if (delaysOthers && postponePart(ledger, job, work)) return true;
