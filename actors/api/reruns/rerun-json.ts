@@ -37,8 +37,8 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import { keyOfRun } from '../../../src/state/runs/records.ts';
-import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
+import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
+import { awaitsItsTime, findPlannedWait } from '../../../src/state/runs/timing/held-work.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
@@ -205,6 +205,10 @@ const steps = listOf(
         'While the step is running: the number of nodes on which it is pending, has succeeded or has failed.',
     }),
     starts_at: optional({ ...time, description: "If its run waits for the job's `hours`: when it starts." }),
+    waits_for: optional({
+      ...oneOf(['hours', 'spread', 'turn', 'pause']),
+      description: "Set if the step's run exists, but is held before its first attempt.",
+    }),
     launch: {
       ...nullable(text),
       description: 'Id of the run that the step has started, which is the `group` of its attempts.',
@@ -348,6 +352,11 @@ function heldStartOf(
   return state.openWork(planned.job).find((work) => work.runStamp === runStamp && awaitsItsTime(work, nowMs))?.dueAtMs;
 }
 
+function waitOfStep(state: StateReads, { planned, state: step, runStamp }: RerunStep, nowMs: WallMs) {
+  const work = step === 'running' && runStamp !== null ? state.get('work', workKey(planned.job, runStamp)) : undefined;
+  return (work && findPlannedWait(work, nowMs)) ?? undefined;
+}
+
 /** Only the first steps are examined, so that the progress of a long rerun stays cheap. */
 function lastHeldStart(state: StateReads, rerun: Rerun, nowMs: WallMs): WallMs | undefined {
   const steps = rerun.running === 0 ? [] : state.list('rerunSteps', stepsPrefix(rerun), STEPS_PER_SLICE);
@@ -418,6 +427,7 @@ export function* rerunJson(
         state: wasStopped ? ('cancelled' as const) : state,
         nodes: nodesOf(sources.state, step),
         starts_at: heldMs === undefined ? undefined : timeOf(heldMs),
+        waits_for: waitOfStep(sources.state, step, sources.nowMs()),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
         reason: reasonText(reason),

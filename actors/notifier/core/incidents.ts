@@ -31,8 +31,7 @@ export interface Incident {
 /** The incidents of a problem, by the hash of each program. */
 export type Incidents = Map<string, Incident>;
 
-export const mayBeIncident = ({ cause }: Problem): boolean =>
-  kindOf(cause) !== 'failure' && (kindOf(cause) !== 'delivery' || cause.code === 'delivery_refused');
+export const mayBeIncident = ({ cause }: Problem): boolean => kindOf(cause) !== 'failure';
 
 /** Reads the jobs of a problem. Yields the number of those in each slice. */
 export function* findIncidents(sources: IncidentSources, problem: Problem): Generator<number, Incidents> {

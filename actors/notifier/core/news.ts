@@ -142,6 +142,7 @@ export const noticeCauses = [
   'undelivered',
   'other_cluster',
   'delivery_refused',
+  'delivery_unverified',
   'node_down',
   'end_date',
   'refusing_host',
@@ -158,7 +159,7 @@ export function newsOfProblem(
   last: ToldRecipient | undefined,
 ): NoticeEvent | null {
   if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
-  if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
+  if (kindOf(problem.cause) === 'delivery') return newsOfRefusal(problem, listener, last);
   if (problem.cause.code === 'agents_removed')
     return listener.isPerson ? newsOfRemovals(problem, listener, last) : null;
   // These are early warnings, for which nobody must be paged.

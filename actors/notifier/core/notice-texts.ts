@@ -82,6 +82,8 @@ function sentenceOfSeveral(first: Notice, count: number): string {
     }
     case 'delivery_refused':
       return `Webhooks for ${count} jobs were refused, and must be sent again`;
+    case 'delivery_unverified':
+      return `Webhooks for ${count} jobs could not be verified`;
     case 'node_down':
       return count === 1 ? sentenceOf(first) : `${count} nodes are ${stateOfNode(first)}`;
     case 'end_date':

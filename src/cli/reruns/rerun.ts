@@ -248,9 +248,17 @@ async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHo
   else host.output.error('There are no reruns. To plan one, use --not-done or --from\n');
 }
 
+const waitWords: Readonly<Record<string, string>> = {
+  hours: 'waiting for its hours',
+  turn: 'waiting for its turn',
+  pause: 'waiting for the end of a pause',
+};
+
 /** Returns the state of a step and, while it runs on several nodes, its progress. */
 function stepState(step: Step): string {
   const state = textOf(step, 'state');
+  const wait = textOf(step, 'waits_for');
+  if (wait !== '') return waitWords[wait] ?? 'waiting';
   const { nodes } = step;
   if (!isJsonObject(nodes)) return state;
   const ended = numberOf(nodes, 'succeeded') + numberOf(nodes, 'failed');

@@ -72,6 +72,7 @@ describe('a pause that begins after the request', () => {
     const { text } = await cluster.must('pause --until 23:00');
     await jumpTo(at('22:01'));
     expect(await waiting()).toEqual(expect.arrayContaining(['a pause', 'b pause', 'c pause', 'd pause']));
+    expect((await cluster.must('rerun 1')).text).toMatch(/ a +waiting for the end of a pause/);
     await jumpTo(at('23:01'));
     const starts = cluster.starts.slice(3).map(({ job, startMs }) => `${job} ${minuteOf(startMs)}`);
     expect([starts.sort(), await notDone()]).toEqual([['a 23:00', 'b 23:00', 'c 23:00', 'd 23:00'], []]);

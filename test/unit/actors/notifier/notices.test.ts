@@ -46,12 +46,25 @@ describe('a refused webhook', () => {
     expect(await world.pass(70)).toEqual([]);
   });
 
-  it('shares a message with those of other jobs, but not with wrong signatures', async () => {
+  it('shares a message with those of other jobs, and wrong signatures get their own', async () => {
     for (const job of ['pay', 'ship', 'deploy']) world.state.setJob(job);
     report(refusal('pay'));
     report(refusal('ship'));
     report(causeOf('delivery_unverified', { job: 'deploy', explanation: 'wrong signature' }));
-    expect(await world.pass(70)).toEqual(['Webhooks for 2 jobs were refused, and must be sent again']);
+    expect(await world.pass(70)).toEqual([
+      'Webhooks for 2 jobs were refused, and must be sent again',
+      'A webhook for deploy could not be verified: wrong signature',
+    ]);
+  });
+
+  it('is an incident for a program if its signature is wrong, until a delivery is accepted', async () => {
+    world.state.setJob('pay', { notify: { on: ['failure'], to: ['webhook:http://app/'] } });
+    const cause = causeOf('delivery_unverified', { job: 'pay', explanation: 'wrong signature' });
+    report(cause);
+    await world.pass(70);
+    report(cause, false);
+    await world.pass(70);
+    expect(posts()).toMatchObject([{ event: 'not_run' }, { event: 'recovery' }]);
   });
 
   it('makes a channel a problem that rejects the message', async () => {
