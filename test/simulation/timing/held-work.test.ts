@@ -72,6 +72,7 @@ describe('a pause that begins after the request', () => {
     const { text } = await cluster.must('pause --until 23:00');
     await jumpTo(at('22:01'));
     expect(await waiting()).toEqual(expect.arrayContaining(['a pause', 'b pause', 'c pause', 'd pause']));
+    expect((await cluster.must('rerun 1')).text).toMatch(/ a +waiting for the end of a pause/);
     await jumpTo(at('23:01'));
     const starts = cluster.starts.slice(3).map(({ job, startMs }) => `${job} ${minuteOf(startMs)}`);
     expect([starts.sort(), await notDone()]).toEqual([['a 23:00', 'b 23:00', 'c 23:00', 'd 23:00'], []]);
@@ -89,6 +90,29 @@ describe('a pause that begins after the request', () => {
     await cluster.must('pause --until 00:07');
     await cluster.runTo(at('00:09'));
     expect(starts().slice(3)).toEqual(['00:04 for 00:01', '00:07 for 00:02', '00:07 for 00:03']);
+  });
+
+  it('holds a manual run that waits for its pool', slow, async () => {
+    const { cluster, starts } = await scene();
+    await cluster.ask('PUT', '/v1/pools/one', { size: 1 });
+    await cluster.apply(['other', 'work'].map((name) => ({ name, schedule: '@manually', command: 'x', pool: 'one' })));
+    cluster.script = () => ({ runMs: 30_000 });
+    for (const name of ['other', 'work']) await cluster.must(`run ${name} --detach`);
+    await cluster.runFor(5_000);
+    await cluster.must('pause work --until 00:03');
+    await cluster.runTo(at('00:05'));
+    expect(starts()).toEqual(['00:03 for 00:00']);
+  });
+
+  it('releases its work although the job is due at its very end', slow, async () => {
+    const { cluster, save, starts } = await scene();
+    await save({ schedule: '3 0 * * *', concurrency: 'queue' });
+    cluster.script = () => ({ runMs: 20_000 });
+    for (let count = 0; count < 2; count += 1) await cluster.must('run work --detach');
+    await cluster.runFor(5_000);
+    await cluster.must('pause work --until 00:03');
+    await cluster.runTo(at('00:06'));
+    expect(starts().toSorted()).toEqual(['00:00 for 00:00', '00:03 for 00:00', '00:03 for 00:03']);
   });
 });
 
