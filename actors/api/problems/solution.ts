@@ -12,7 +12,7 @@ import { timeOf } from '../server/answers.ts';
 import { countRuns, type UndoneJob } from './attention/undone-job.ts';
 import { problemListLimits } from './limits.ts';
 import type { OwnedJob } from './open-problems.ts';
-import type { ShownCause, solutionSchema } from './problem-schemas.ts';
+import type { ShownCause, ShownProblem, solutionSchema } from './problem-schemas.ts';
 import { isRunning, jobProblemJson, type Situation } from './problem-views.ts';
 
 type Solution = ValueOf<typeof solutionSchema>;
@@ -117,10 +117,8 @@ function rerunOfWork(situation: CallerSituation, { work, blockedRuns }: Trouble)
 function rerunOfProblem(situation: CallerSituation, cause: ShownCause, trouble: Trouble): Solution {
   const { work, blockedRuns } = trouble;
   if (cause.running === cause.job_count) return { actions: ['wait'] };
-  // The failed runs are stored, but none is listed, so somebody has dismissed them.
-  const isDismissed = work.length === 0 && cause.latest.execution !== undefined;
-  if (isDismissed) return { actions: ['why'] };
-  if (work.length === 0 || work.length > rerunLimits.rerunSteps) return rerunOfLatest(situation, trouble.affected);
+  if (work.length === 0 && isAboutRun(cause.latest)) return { actions: ['why'] };
+  if (work.length === 0 || work.length > rerunLimits.rerunSteps) return rerunOfLatest(situation, trouble);
   const rerun = rerunOfWork(situation, trouble);
   if (rerun === null) return { actions: ['why'] };
   const isOneRun = countRuns(work) + blockedRuns === 1;
@@ -130,13 +128,20 @@ function rerunOfProblem(situation: CallerSituation, cause: ShownCause, trouble: 
   return work.length === cause.job_count - cause.running ? rerun : { ...rerun, job_count: undefined };
 }
 
-/** Repeats the latest run of each job, or starts a new one. After an import from Dkron, for example, no run is listed. */
-function rerunOfLatest(situation: CallerSituation, affected: readonly OwnedJob[]): Solution {
+/** If such a run isn't listed as not done, it was dismissed or never owed, and may not be stored. */
+const isAboutRun = ({ scheduled_at: dueAt, execution }: ShownProblem): boolean => dueAt !== undefined || execution !== undefined;
+
+/**
+ * If no run is listed, as after an import from Dkron, the jobs get new runs. If there are too many for one rerun, the first
+ * jobs repeat their latest runs.
+ */
+function rerunOfLatest(situation: CallerSituation, { affected, work }: Trouble): Solution {
   const runs = [];
   for (const one of affected) {
     if (runs.length === problemListLimits.listedProblemJobs) break;
     if (isRunning(one, situation) || !isOffered(situation, one.job, 'rerun')) continue;
-    runs.push({ job: one.job, scheduled_at: jobProblemJson(one, situation).scheduled_at });
+    const latest = jobProblemJson(one, situation);
+    if (work.length > 0 || !isAboutRun(latest)) runs.push({ job: one.job, scheduled_at: latest.scheduled_at });
   }
   return runs.length === 0 ? { actions: ['why'] } : { actions: ['rerun'], runs, job_count: runs.length };
 }

@@ -49,6 +49,12 @@ describe('the solution of a problem', () => {
     expect(offersIn(world)).toEqual({ solution: { actions: ['why'] }, actions: [] });
   });
 
+  it('has no rerun for a manual run that has found no node, because it is not stored', () => {
+    const world = new NightWorld('2027-03-01T12:00:00Z').save('orders', nightly);
+    world.state.run('orders', []);
+    expect(offersIn(world).solution).toEqual({ actions: ['why'] });
+  });
+
   it('leaves out the jobs whose runs were dismissed', () => {
     const world = afterFailures(copies);
     world.ask('POST', '/v1/not-repeated-runs/dismiss', { selector: { names: copies.slice(1) } });
