@@ -17,6 +17,7 @@ import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.t
 import { actionsOfJob } from '../access/actions.ts';
 import type { Caller } from '../access/authentication.ts';
 import { pauseTestFor } from '../reruns/passed-pauses.ts';
+import { isAllUnderWay } from '../reruns/under-way.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 import { blockedInstances } from './nodes/read-nodes.ts';
@@ -57,7 +58,7 @@ export function healthJson(
     ...instances,
     first_due: firstDueOf(rules, job),
     held_until: heldUntilOf(services, job),
-    actions: actionsOfJob(caller, job),
+    actions: actionsOfJob(caller, job).filter((action) => action !== 'rerun' || !isAllUnderWay(state, job)),
   };
 }
 

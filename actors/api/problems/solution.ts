@@ -8,6 +8,7 @@ import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import { actionsOfJob, isRepeatable, offered } from '../access/actions.ts';
 import { type Caller, mayUse } from '../access/authentication.ts';
 import { liveTagsOf } from '../nodes/member-views.ts';
+import { isAllUnderWay } from '../reruns/under-way.ts';
 import { timeOf } from '../server/answers.ts';
 import { countRuns, type UndoneJob } from './attention/undone-job.ts';
 import { problemListLimits } from './limits.ts';
@@ -84,10 +85,11 @@ function mayRerunAny(
 ): boolean {
   return work.some(({ job: name, repeatable, oldest }) => {
     if (!hasRole(caller, name, 'rerun')) return false;
-    if (repeatable > 0) return true;
+    if (repeatable === 0 && oldest.state !== 'blocked') return false;
+    const job = state.job(oldest.job);
+    if (job === undefined || (job.name === name && isAllUnderWay(state, job))) return false;
     // A run that is only blocked is repaired by repeating its parents.
-    const job = oldest.state === 'blocked' ? state.job(oldest.job) : undefined;
-    return job !== undefined && isRepeatable(job, oldest);
+    return repeatable > 0 || isRepeatable(job, oldest);
   });
 }
 
@@ -129,7 +131,8 @@ function rerunOfProblem(situation: CallerSituation, cause: ShownCause, trouble: 
 }
 
 /** If such a run isn't listed as not done, it was dismissed or never owed, and may not be stored. */
-const isAboutRun = ({ scheduled_at: dueAt, execution }: ShownProblem): boolean => dueAt !== undefined || execution !== undefined;
+const isAboutRun = ({ scheduled_at: dueAt, execution }: ShownProblem): boolean =>
+  dueAt !== undefined || execution !== undefined;
 
 /**
  * If no run is listed, as after an import from Dkron, the jobs get new runs. If there are too many for one rerun, the first

@@ -52,6 +52,7 @@ import type { Services } from '../server/services.ts';
 import { BlockedRows } from './blocked-rows.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
+import { isUnderWay } from './under-way.ts';
 
 /** Which of the runs that weren't repeated a client wants. `prefixes`: those of the jobs that it may see. */
 interface Selection {
@@ -307,7 +308,12 @@ export function unrepeatedJson(
     reason: run.reason && explainSkip(run.reason).text,
     is_heartbeat: job?.heartbeat ? true : undefined,
     is_earlier: job && isSetApart(sources.state, job, run) ? true : undefined,
-    actions: job === undefined ? [] : actionsOfListed(caller, job, run),
+    actions:
+      job === undefined
+        ? []
+        : actionsOfListed(caller, job, run).filter(
+            (action) => action !== 'rerun' || !isUnderWay(sources.state, job, [run]),
+          ),
   };
 }
 

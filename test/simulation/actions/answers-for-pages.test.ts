@@ -48,6 +48,22 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     expect(await textAt(cluster, '/v1/nodes?recent=true')).toContain('"recent":{"ended":1,"failed":0}');
   });
 
+  it('only offers a rerun on failed nodes while there is work for it', async () => {
+    const cluster = await Cluster.start({ agents: 2 });
+    cluster.script = ({ node }) => ({ fails: node === 'a1' });
+    await cluster.apply({ name: 'both', schedule: '1 0 * * *', command: 'work', tags: { kind: 'agent' } });
+    await cluster.runTo(1.5 * MINUTE_MS);
+    const offers = () => cluster.ask('GET', '/v1/jobs/both/nodes');
+    expect(await offers()).toMatchObject({ totals: { failed: 1 }, actions: ['rerun_failed_nodes'] });
+    cluster.script = () => ({ runMs: 10_000, fails: true });
+    await cluster.ask('POST', '/v1/jobs/both/run-failed');
+    await cluster.runFor(2_000);
+    expect(await offers()).toMatchObject({ totals: { failed: 1 }, actions: [] });
+    await cluster.runFor(15_000);
+    await cluster.ask('POST', '/v1/not-repeated-runs/dismiss', { selector: { names: ['both'] } });
+    expect(await offers()).toMatchObject({ actions: [] });
+  });
+
   it('says before a rerun that a cordoned node cannot do its part', async () => {
     const cluster = await Cluster.start({ agents: 2 });
     cluster.script = ({ node }) => ({ fails: node === 'a1' });

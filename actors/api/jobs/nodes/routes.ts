@@ -13,9 +13,13 @@ import {
   type ValueOf,
 } from '../../../../src/encoding/json-schema.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { findLatestFailures } from '../../../../src/state/reruns/latest-work.ts';
+import { openWorkIn } from '../../../../src/state/reruns/past-runs.ts';
 import { type ExecutionRecord, type Run, startedRuns } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../../src/state/runs/runs.ts';
+import { actionsOfJob } from '../../access/actions.ts';
+import type { Caller } from '../../access/authentication.ts';
 import { recentExecutions } from '../../runs/execution-json.ts';
 import { recentExecutionSchema } from '../../runs/execution-schemas.ts';
 import { runOf } from '../../runs/run-members.ts';
@@ -59,6 +63,7 @@ const jobNodesSchema = named(
   objectOf({
     job: text,
     per_node: flag,
+    actions: { ...listOf(oneOf(['rerun_failed_nodes'])), description: 'What the caller can do for all nodes.' },
     totals: {
       ...objectOf({ nodes: count, ...nodeCounts }),
       description:
@@ -77,6 +82,24 @@ const jobNodesSchema = named(
     nodes: { ...listOf(jobNodeSchema), description: 'One page of the selected nodes, in the order of their groups.' },
   }),
 );
+
+/** A node still shows its error after its run was dismissed or replaced, and while it is repeated. */
+function mayRerunFailed(
+  { state, rules, nowMs }: Reads,
+  caller: Caller | null,
+  job: JobRecord,
+  nodes: readonly JobNode[],
+): boolean {
+  const failed = nodes.filter((node) => node.state === 'failed');
+  if (failed.length === 0 || !actionsOfJob(caller, job).includes('rerun')) return false;
+  const sources = { state, rules, nowMs: nowMs(), openWorkOf: openWorkIn(state), onUnknownTimes: () => undefined };
+  const hasWork = (runner: JobRecord | undefined): boolean =>
+    runner !== undefined &&
+    findLatestFailures(sources, runner, job.perNode !== true).some(({ settled }) => settled === null);
+  if (job.perNode !== true) return hasWork(job);
+  const owing = failed.map(({ row }) => jobOnNode(job, row.node));
+  return owing.some((name) => state.lastKeys('unrepeated', `${name}\0`, 1).length > 0 && hasWork(state.job(name)));
+}
 
 const listNodes = route('GET /v1/jobs/:job/nodes', {
   id: 'listJobNodes',
@@ -112,6 +135,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
         job: job.name,
         per_node: job.perNode === true,
         totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
+        actions: mayRerunFailed(services, caller, job, all) ? (['rerun_failed_nodes'] as const) : [],
         trouble: troubleOf(all),
         groups: groups.map((one) => nodeGroupJson(services.state, caller, job, one)),
         total: selected.length,

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { JobNodes, ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { allows } from '../../../api/offers.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
@@ -56,7 +57,7 @@ export function Status(props: Props) {
   const [isListed, setListed] = useState(false);
   const undone = useNotRepeated({ job: job.name, earlier: false }).answer?.body;
   const { state, title, details, cause } = useHeadline(props);
-  const hasFailingNodes = nodes !== undefined && nodes.totals.failed > 0;
+  const mayRerunNodes = allows(nodes, 'rerun_failed_nodes');
   const tone = cause?.acknowledged ? '' : (tones[state] ?? '');
   const isOwed = job.undone_due_time !== undefined || (undone !== undefined && undone.total + undone.earlier > 0);
   const hasTrouble = cause !== undefined || nodes?.trouble !== undefined || latest?.next_attempt !== undefined;
@@ -77,12 +78,12 @@ export function Status(props: Props) {
         </div>
         <div className="do">
           {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
-          {hasFailingNodes && <RerunFailing job={job.name} />}
-          {!hasFailingNodes && undone && <Repair job={job} undone={undone} />}
+          {nodes && <RerunFailing nodes={nodes} />}
+          {!mayRerunNodes && undone && <Repair job={job} undone={undone} />}
         </div>
         {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}
       </section>
-      {isListed && <NotRepeated scope={{ job: job.name }} className="card" hasButton={hasFailingNodes} />}
+      {isListed && <NotRepeated scope={{ job: job.name }} className="card" hasButton={mayRerunNodes} />}
     </>
   );
 }

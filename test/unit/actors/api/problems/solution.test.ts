@@ -38,6 +38,18 @@ describe('the solution of a problem', () => {
     expect(offersIn(world).solution).toEqual({ actions: ['wait'] });
   });
 
+  it('has no rerun while its work is being repeated, and neither has the job or the run', () => {
+    const world = afterFailures(['orders']);
+    const offers = () => [
+      offersIn(world).actions.includes('rerun'),
+      world.ask('GET', '/v1/jobs/orders?health=true')[1].actions.includes('rerun'),
+      world.ask('GET', '/v1/not-repeated-runs')[1].runs[0].actions.includes('rerun'),
+    ];
+    expect(offers()).toEqual([true, true, true]);
+    world.rerun({ runs: offersIn(world).solution.runs });
+    expect(offers()).toEqual([false, false, false]);
+  });
+
   it('counts the jobs and runs of a shared error', () => {
     const world = afterFailures(copies, 2, { latest_only: false });
     expect(offersIn(world).solution).toEqual({ actions: ['rerun'], job_count: 4, run_count: 8 });

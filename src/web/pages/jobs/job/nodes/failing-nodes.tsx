@@ -8,8 +8,13 @@ export function failingWords({ failed, nodes, away }: JobNodes['totals']): strin
   return `${failed.toLocaleString(locale)} of ${countText(nodes, 'node')} failing${others}`;
 }
 
-export const RerunFailing = ({ job }: { readonly job: string }) => (
-  <ActionButton action="rerun" job={job} className="button main" onClick={() => failedNodesDialog.ask({ job })}>
+export const RerunFailing = ({ nodes }: { readonly nodes: JobNodes }) => (
+  <ActionButton
+    of={nodes}
+    action="rerun_failed_nodes"
+    className="button main"
+    onClick={() => failedNodesDialog.ask({ job: nodes.job })}
+  >
     Rerun on failed nodes
   </ActionButton>
 );
