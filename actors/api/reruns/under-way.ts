@@ -3,6 +3,8 @@
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { openWorkIn } from '../../../src/state/reruns/past-runs.ts';
+import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
+import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { workKey } from '../../../src/state/reruns/triggered-work.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
@@ -14,7 +16,24 @@ const MAX_COMPARED_RUNS = 20;
 export function isUnderWay(state: StateReads, job: JobRecord, runs: readonly UnrepeatedRun[]): boolean {
   if (job.openRuns === 0 || job.openRuns > MAX_COMPARED_RUNS) return false;
   const open = openWorkIn(state)(job.name);
-  return runs.every(({ purpose }) => open.has(workKey(job.name, purpose)));
+  const others = runs.filter(({ purpose }) => !open.has(workKey(job.name, purpose)));
+  if (others.length === 0) return true;
+  const waiting = readWaitingTimes(state, job);
+  return others.every(({ atMs }) => waiting.has(atMs));
+}
+
+/** Returns the times of the job's runs that wait for their turn in a small backfill. */
+function readWaitingTimes(state: StateReads, { name }: JobRecord): ReadonlySet<number> {
+  const times = new Set<number>();
+  for (const backfill of state.list('reruns').filter((one) => one.kind === 'backfill' && isRerunActive(one))) {
+    let read = 0;
+    state.scan('rerunSteps', stepsPrefix(backfill), (_, { planned, state: step }) => {
+      if (planned.job === name && step === 'waiting') times.add(planned.scheduledAtMs);
+      read += 1;
+      return read < MAX_COMPARED_RUNS;
+    });
+  }
+  return times;
 }
 
 /** Whether all runs that a rerun would choose are under way. False if the job has no runs that are not done. */
