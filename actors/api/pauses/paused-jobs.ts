@@ -91,10 +91,9 @@ export function* countHeldRuns(
     for (const { job: name, runStamp, cause } of slice) {
       const run =
         cause === 'schedule' && which === 'requested' ? undefined : state.get('runs', keyOfRun(name, runStamp));
-      const job =
-        run?.turn !== undefined && (which === 'all' || ignoresPauses(run)) && !hasAnyAttempt(run)
-          ? state.job(name)
-          : undefined;
+      if (run === undefined || hasAnyAttempt(run)) continue;
+      const mayBeHeld = run.turn !== undefined || run.startedBy?.how === 'request';
+      const job = mayBeHeld && (which === 'all' || ignoresPauses(run)) ? state.job(name) : undefined;
       if (job !== undefined && selectsJob(selector, job)) held.add(runStamp);
     }
     if (slice.length === RECORDS_PER_SLICE) yield;

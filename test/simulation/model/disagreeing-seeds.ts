@@ -12,13 +12,6 @@ export interface DisagreeingSeed {
  */
 export const disagreeingSeeds: readonly DisagreeingSeed[] = [
   {
-    seed: 13062,
-    rule: 'a message is missing (missed)',
-    known:
-      'A gap in the model. A rerun repairs a blocked cycle of a join whose parents have a common ancestor, and the join runs. ' +
-      'The model also counts this cycle as blocked once more, and expects a message about that.',
-  },
-  {
     seed: 13195,
     rule: 'a failure is repeated',
     known:

@@ -99,7 +99,7 @@ describe('a pause that begins after the request', () => {
     cluster.script = () => ({ runMs: 30_000 });
     for (const name of ['other', 'work']) await cluster.must(`run ${name} --detach`);
     await cluster.runFor(5_000);
-    await cluster.must('pause work --until 00:03');
+    expect((await cluster.must('pause work --until 00:03')).text).toContain('It also holds 1 requested run');
     await cluster.runTo(at('00:05'));
     expect(starts()).toEqual(['00:03 for 00:00']);
   });

@@ -119,14 +119,7 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: pauses,
-    kinds: ['a queued run', 'a queued run without a node'],
-    fates: { waiting: 'held' },
-    ...heldByLaterPause,
-  },
-  {
-    actions: pauses,
     kinds: manualRuns,
-    situation: 'waits for its hours',
     fates: { waiting: 'held' },
     ...heldByLaterPause,
   },
