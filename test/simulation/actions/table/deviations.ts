@@ -119,6 +119,14 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: pauses,
+    kinds: ['a rollout', 'a manual run on all nodes'],
+    phases: ['running', 'sleeping'],
+    fates: { waiting: 'done' },
+    page: 'reference/pauses.md',
+    quote: 'A run that has started | It continues',
+  },
+  {
+    actions: pauses,
     kinds: manualRuns,
     fates: { waiting: 'held' },
     ...heldByLaterPause,
@@ -143,14 +151,6 @@ export const deviations: readonly Deviation[] = [
     fates: { upcoming: 'done', waiting: 'done' },
     page: 'reference/pauses.md',
     quote: 'With `--no-hold-planned` (`"hold_planned": false`), it starts',
-  },
-  {
-    actions: pauses,
-    kinds: ['a rollout'],
-    phases: ['running', 'sleeping'],
-    fates: { waiting: 'done' },
-    page: 'reference/pauses.md',
-    quote: 'A run that has started | It continues',
   },
   {
     actions: [...pauses, 'skip the run after a pause'],
