@@ -52,8 +52,8 @@ describe('the solution of a problem', () => {
 
   it('offers no rerun of a run that waits for its turn in a backfill', () => {
     const world = afterFailures(['orders'], 2, { latest_only: false });
-    const period = { from: '2027-03-02T00:00:00Z', to: '2027-03-03T12:00:00Z' };
-    expect(world.ask('POST', '/v1/jobs/orders/backfill', period)[0]).toBeLessThan(300);
+    const both = { due_times: ['2027-03-02T02:00:00Z', '2027-03-03T02:00:00Z'] };
+    expect(world.ask('POST', '/v1/jobs/orders/backfill', both)[0]).toBeLessThan(300);
     expect(offersIn(world).actions).toEqual(['dismiss']);
     expect(world.ask('GET', '/v1/jobs/orders?health=true')[1].actions).not.toContain('rerun');
   });
