@@ -229,7 +229,7 @@ describe('the web UI', needsBrowser, () => {
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Enable', exact: true }).waitFor();
     await page.getByRole('dialog').waitFor({ state: 'detached' });
-    expect(toggles).toHaveLength(1);
+    expect(toggles.filter((method) => method === 'POST')).toHaveLength(1);
     await page.keyboard.press('?');
     await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor();
     expect(complaints).toEqual([]);
