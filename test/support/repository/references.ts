@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { routes } from '../../../actors/api/routes.ts';
-import { openApiText } from '../../../actors/api/server/openapi-document.ts';
 import { flags } from '../../../src/config/flag-table.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { definitionFields, type FieldType, keyOf, leastOf, type Part } from '../../../src/state/jobs/job-fields.ts';
@@ -49,18 +48,17 @@ export const documentedProgram = (): Command =>
     recover: async () => undefined,
   });
 
-/** Lists all routes. Those with the same description are combined. */
+/** Lists the methods of all paths, in groups with the same first name. The OpenAPI document describes them. */
 function routeList(): string {
-  const { paths } = JSON.parse(openApiText(routes));
-  const names = new Map<string, string[]>();
-  for (const { method, pattern } of routes) {
-    const path = pattern.replace(/:([a-z]+)/g, '{$1}').replace(/\*$/, '{path}');
-    const { summary } = paths[path][method.toLowerCase()];
-    // The OpenAPI document has the further sentences, and the parameters.
-    const about = cell(summary.split('. ')[0]);
-    names.set(about, [...(names.get(about) ?? []), code(`${method} ${pattern}`)]);
+  const methodsByPath = new Map<string, string[]>();
+  for (const { method, pattern } of routes) methodsByPath.set(pattern, [...(methodsByPath.get(pattern) ?? []), method]);
+  const groups = new Map<string, string[]>();
+  for (const path of [...methodsByPath.keys()].sort()) {
+    // Jobs have too many routes for one line, so theirs are grouped by the name after the job.
+    const [group = path] = /^(?:\/v1)?(?:\/jobs\/:job)?\/[a-z]*/.exec(path) ?? [];
+    groups.set(group, [...(groups.get(group) ?? []), code(`${methodsByPath.get(path)?.join('/')} ${path}`)]);
   }
-  return list([...names].map(([about, group]) => [group.join(', '), about]));
+  return [...groups.values()].map((group) => `- ${group.join(', ')}`).join('\n');
 }
 
 /** Lists error codes by status. Their messages are not documented, because they are part of the responses. */
