@@ -331,7 +331,7 @@ export const flagTable = [
   list(
     'job-env',
     'name',
-    'Variable of the node that each of its shell jobs gets, as `NAME` or `PREFIX*`. Its value is not masked in outputs.',
+    'Variable of the node that each of its shell jobs gets, as `NAME` or `PREFIX*`. Outputs only mask its value if it looks like a password.',
   ),
   duration('stop-grace', '10s', 'Time between SIGTERM and SIGKILL when an attempt is stopped.'),
   duration(
