@@ -60,7 +60,7 @@ function httpsAdvice(code: string, time: string): string {
 
 function upgradeAdvice(code: string, error: string | undefined): string {
   if (error?.startsWith('route_not_found') === true)
-    return 'the server has no route for agents at this URL: check the path in --connect, and that it runs release 0.8 or later';
+    return 'the server has no route for agents at this URL: check the path in --connect';
   if (error !== undefined) return error.replace(/^\w+; /, '');
   if (/^50[234]$/.test(code)) return 'a reverse proxy cannot reach the servers: check that they run';
   if (!/^\d+$/.test(code))
