@@ -72,6 +72,7 @@ describe('a pause that begins after the request', () => {
     const { text } = await cluster.must('pause --until 23:00');
     await jumpTo(at('22:01'));
     expect(await waiting()).toEqual(expect.arrayContaining(['a pause', 'b pause', 'c pause', 'd pause']));
+    expect((await cluster.must('rerun 1')).text).toMatch(/ a +waiting for the end of a pause/);
     await jumpTo(at('23:01'));
     const starts = cluster.starts.slice(3).map(({ job, startMs }) => `${job} ${minuteOf(startMs)}`);
     expect([starts.sort(), await notDone()]).toEqual([['a 23:00', 'b 23:00', 'c 23:00', 'd 23:00'], []]);
@@ -98,7 +99,7 @@ describe('a pause that begins after the request', () => {
     cluster.script = () => ({ runMs: 30_000 });
     for (const name of ['other', 'work']) await cluster.must(`run ${name} --detach`);
     await cluster.runFor(5_000);
-    await cluster.must('pause work --until 00:03');
+    expect((await cluster.must('pause work --until 00:03')).text).toContain('It also holds 1 requested run');
     await cluster.runTo(at('00:05'));
     expect(starts()).toEqual(['00:03 for 00:00']);
   });
