@@ -110,4 +110,3 @@ export const previousDelivery = record({
   runStamp: long<Stamp>(),
   bodyBytes: count(),
 });
-export type PreviousDelivery = Static<typeof previousDelivery>;

@@ -128,7 +128,7 @@ function Steps({ id }: { readonly id: number }) {
 }
 
 const StepItem = ({
-  step: { job, scheduled_at: at, state, explanation, key, starts_at: start },
+  step: { job, scheduled_at: at, state, explanation, key, starts_at: start, waits_for: wait },
 }: {
   readonly step: Step;
 }) => (
@@ -143,7 +143,7 @@ const StepItem = ({
     ) : (
       <State
         {...(start === undefined
-          ? { state: shownRunStates[state] }
+          ? { state: wait === undefined ? shownRunStates[state] : 'waiting' }
           : { state: 'waiting', label: `Waits until ${timeOfDay(start)}` })}
       />
     )}
