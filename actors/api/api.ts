@@ -162,6 +162,7 @@ export class Api implements HttpHandler {
   readonly #services: Services;
   readonly #address: ServedAddress;
   readonly #router: Router;
+  readonly #handlePart = (part: Exchange): void => this.handle(part);
 
   /** The `inbound` address only serves the inbound routes, and says whether the server is ready. */
   constructor(services: Services, address: ServedAddress = 'api', all: readonly Route[] = routes) {
@@ -298,7 +299,8 @@ export class Api implements HttpHandler {
       this.#whenCurrent(request, () => this.#serveInbound(request, true));
       return;
     }
-    const call = new Call(exchange, query, [], null, (failure) => messageOf(failure, this.#services.cluster));
+    const describe = (failure: Failure): string => messageOf(failure, this.#services.cluster);
+    const call = new Call(exchange, query, [], null, describe, this.#handlePart);
     route.serve(call, parameters, this.#services);
   }
 
@@ -332,8 +334,14 @@ export class Api implements HttpHandler {
     } else {
       const headers = route.hasNodeHeader ? this.#groupHeaders() : [];
       const caller = admission.value;
-      const call = new Call(this.#exchangeOf(exchange, route, caller), query, headers, caller, (failure) =>
-        this.#describe(failure, parameters[0] ?? '', caller),
+      const describe = (failure: Failure): string => this.#describe(failure, parameters[0] ?? '', caller);
+      const call = new Call(
+        this.#exchangeOf(exchange, route, caller),
+        query,
+        headers,
+        caller,
+        describe,
+        this.#handlePart,
       );
       const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
       this.#withDeadline(route, call, serve);

@@ -15,6 +15,7 @@ import { hookRoutes } from './inbound/hooks.ts';
 import { jobUrlRoutes } from './inbound/job-urls.ts';
 import { pingRoutes } from './inbound/pings.ts';
 import { appliedJobRoutes } from './jobs/applied-jobs.ts';
+import { batchRoutes } from './jobs/batches.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
 import { deletedJobRoutes } from './jobs/deleted-jobs.ts';
 import { deletionPlanRoutes } from './jobs/deletion-plan.ts';
@@ -192,6 +193,7 @@ export const routes: readonly Route[] = [
   ...dismissRoutes,
   ...rehearsalRoutes,
   ...setCheckRoutes,
+  ...batchRoutes,
   ...runReportRoutes,
   ...runDetailRoutes,
   ...chainRoutes,

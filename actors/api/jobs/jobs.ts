@@ -473,7 +473,9 @@ const saving = {
     );
     const save = (hasMailServer?: boolean): Reply<never> => {
       const ofSpelling = (decoded.warnings ?? []).map((text) => ({ field: '', text }));
-      const found = [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];
+      const found = call.isInBatch
+        ? []
+        : [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];
       const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
         checkOutcome(namingParent(refuseParent(services.state, job)));
@@ -495,7 +497,7 @@ const saving = {
         else services.writes.setJob(job, timesOfSave(services, job), done, edited, source);
       };
     };
-    if (findMailRecipients(job).length === 0) return save();
+    if (call.isInBatch || findMailRecipients(job).length === 0) return save();
     return ({ reply }) => services.requests.hasMailServer((hasMailServer) => reply(() => save(hasMailServer)));
   },
 } as const;
@@ -683,12 +685,13 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
     const { name } = findJob(services, path.job);
     const stops = query.stop === true;
-    const planned = headersOf(warnOfOrphanedPlans(services.state, name));
+    const planned = call.isInBatch ? [] : headersOf(warnOfOrphanedPlans(services.state, name));
     return ({ whenDone }) =>
       deleteCompletely(
         services,
         { name, running: stops ? 'stopped' : 'kept', ...(query.pruned === true && { isPruned: true }) },
         whenDone((job) => {
+          if (call.isInBatch) return () => call.json(200, '{}');
           const running = stops ? [] : stillRunning(services.state, name);
           const headers = [...running, ...planned, ...changeHeader(services, caller, name)];
           return () => call.json(200, shownJob(services, job), headers);

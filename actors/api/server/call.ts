@@ -34,6 +34,7 @@ export class Call {
   readonly #exchange: Exchange;
   readonly #headers: readonly Header[];
   readonly #describe: (failure: Failure) => string;
+  readonly #handle: (part: Exchange) => void;
   #hasResponded = false;
 
   constructor(
@@ -43,6 +44,8 @@ export class Call {
     caller: Caller | null,
     /** Returns the error message for the user. */
     describe: (failure: Failure) => string,
+    /** Handles a further request. */
+    handle: (part: Exchange) => void,
   ) {
     this.caller = caller;
     this.request = exchange.request;
@@ -50,6 +53,33 @@ export class Call {
     this.#exchange = exchange;
     this.#headers = headers;
     this.#describe = describe;
+    this.#handle = handle;
+  }
+
+  /** Handles a part of a batch like a request that the same client has sent. Its route must not stream. */
+  perform(request: Omit<HttpRequest, 'headers'>, answer: (answer: HttpAnswer) => void): void {
+    const exchange = this.#exchange;
+    let isAnswered = false;
+    this.#handle({
+      request: { headers: this.request.headers, ...request },
+      isInBatch: true,
+      answer(given) {
+        if (isAnswered) return;
+        isAnswered = true;
+        answer(given);
+      },
+      stream() {
+        throw new Error('a part of a batch must send its response at once');
+      },
+      address: () => exchange.address(),
+      isFromOwnUser: () => exchange.isFromOwnUser(),
+      upgrade: null,
+      onAborted: (listener) => exchange.onAborted(listener),
+    });
+  }
+
+  get isInBatch(): boolean {
+    return this.#exchange.isInBatch === true;
   }
 
   /** Sends the response. The `headers` that were passed to the constructor are added to it. */

@@ -112,6 +112,8 @@ export interface WebSocketListener {
 /** A request and its response. */
 export interface Exchange {
   readonly request: HttpRequest;
+  /** True for a part of a batch, whose client only learns the status of a success. */
+  readonly isInBatch?: true;
   /** Sends the response. Must not be called twice. Does nothing if the client has disconnected. */
   answer(answer: HttpAnswer): void;
   /** Begins a response in pieces, instead of calling `answer`. Not possible for HEAD requests. */

@@ -70,7 +70,7 @@ function repeatsSubject(said: string, about: string): boolean {
 }
 
 /** Returns the error code of the response, such as `job_not_found`. Empty if the server is not Carillon. */
-export const codeOf = ({ error }: ApiAnswer): string => /^[a-z_]+(?=;)/.exec(error)?.[0] ?? '';
+export const codeOf = ({ error }: Pick<ApiAnswer, 'error'>): string => /^[a-z_]+(?=;)/.exec(error)?.[0] ?? '';
 
 /**
  * Decodes non-ASCII characters. In headers, they are escaped in the same way as in JSON. Control characters stay escaped,
@@ -96,7 +96,7 @@ function messageIn(text: string): string {
  * Returns the server's error message. It is read from the body if possible, because the copy in the header may be
  * truncated. But if the body has Dkron's message, the header explains it in plain words.
  */
-export function sentenceOf({ status, text, error }: ApiAnswer): string {
+export function sentenceOf({ status, text, error }: Pick<ApiAnswer, 'status' | 'text' | 'error'>): string {
   const fromBody = text.startsWith('{') ? messageIn(text) : '';
   if (fromBody !== '') return fromBody;
   const fromHeader = textOfHeader(error.replace(/^[a-z_]+; */, ''));
@@ -344,7 +344,7 @@ export const apiVariable = 'CARILLON_API';
  */
 export const connections = 64;
 /** Maximum time for a normal response, in ms. After that, the server is considered stuck. */
-const answerTimeoutMs = 60_000;
+export const answerTimeoutMs = 60_000;
 /** How long a request is repeated after 503 with `Retry-After`. That is enough for an election or a short overload. */
 const retryingMs = 30_000;
 const minRetryPauseMs = 1_000;
@@ -567,13 +567,13 @@ export class ApiClient {
   }
 
   /**
-   * Yields the pieces of a response as they arrive, without a time limit. Throws the same errors as `ask`. When the
+   * Yields the pieces of a response as they arrive, by default without a time limit. Throws the same errors as `ask`. When the
    * signal is aborted, ends without an error.
    */
   async *follow(request: ApiRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     refuseChangedPath(request);
     try {
-      const answer = await this.#request({ ...request, timeoutMs: 0 }, signal);
+      const answer = await this.#request({ timeoutMs: 0, ...request }, signal);
       if (answer.status >= 300) throw refusalOf(await readWhole(answer), request.about);
       for await (const piece of answer.body) yield piece;
     } catch (error) {

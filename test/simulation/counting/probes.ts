@@ -217,6 +217,7 @@ export const changes: readonly Probe[] = [
   'PUT /v1/settings {"clock_change":"wall_clock"}',
   'PUT /v1/settings {"default_recipients":["mail:a@example.com"]}',
   'POST /v1/applied-jobs {"jobs":[{"name":"work","disabled":false},{"name":"new","disabled":false}]}',
+  'POST /v1/job-batches {"groups":[[{"method":"DELETE","path":"/v1/jobs/unknown"}]]}',
   'PUT /v1/jobs/work <work>',
   'POST /v1/jobs/work/changes/<change>/restore',
   'POST /v1/bulk-changes {"action":"change","selector":{},"settings":{"owner":"sales"}}',

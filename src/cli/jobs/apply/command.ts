@@ -3,7 +3,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { listed as listNames } from '../../../state/jobs/checks/job-set.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { type ApiClient, codeOf, sentenceOf, withApi } from '../../client/api-client.ts';
-import { eachAtOnce } from '../../client/each-at-once.ts';
+import { type JobRequest, type Outcome, sendInWaves } from '../../client/batches.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
@@ -444,34 +444,36 @@ async function executePlan(
     if (message !== null) refused.set(name, message);
     if (!written.has(name)) progress.advance();
   }
+  const writeJob = (job: JobWrite) => change(progress, () => client.send(writeRequest(job, source)));
   for (const steps of plan.switches.filter((chain) => chain.every(({ name }) => !refused.has(name))))
-    for (const [name, message] of await switchChain(steps, (job) => writeJob(job, client, progress, source)))
-      refused.set(name, message);
-  for (const wave of plan.writes) {
-    await eachAtOnce(wave, async (write) => {
-      // If the rename has failed, writing the job would create a second one.
-      if (refused.has(write.name)) return;
-      const parent = write.parents.find((name) => refused.has(name));
-      const message =
-        parent === undefined ? await writeJob(write, client, progress, source) : `its parent ${parent} was rejected`;
-      if (message !== null) refused.set(write.name, message);
-      progress.advance();
+    for (const [name, message] of await switchChain(steps, writeJob)) refused.set(name, message);
+  const settle = (name: string, message: string | null): void => {
+    if (message !== null) refused.set(name, message);
+    progress.advance();
+  };
+  const requestOf = (write: PlannedWrite): JobRequest | null => {
+    // If the rename has failed, writing the job would create a second one.
+    if (refused.has(write.name)) return null;
+    const parent = write.parents.find((name) => refused.has(name));
+    if (parent === undefined) return writeRequest(write, source);
+    settle(write.name, `its parent ${parent} was rejected`);
+    return null;
+  };
+  await withAdvice(progress, async () => {
+    await sendInWaves(client, plan.writes, {
+      requestOf,
+      answered: ({ name }, outcome) => settle(name, reasonOf(outcome)),
     });
-  }
-  if (refused.size === 0) {
-    for (const wave of plan.prunes) {
-      await eachAtOnce(wave, async (name) => {
-        const message = await deleteJob(name, client, progress);
-        if (message !== null) refused.set(name, message);
-        progress.advance();
-      });
-    }
-  }
+    if (refused.size > 0) return;
+    await sendInWaves(client, plan.prunes, {
+      requestOf: deleteRequest,
+      // If the job no longer exists, this counts as a success.
+      answered: (name, outcome) => settle(name, codeOf(outcome) === 'job_not_found' ? null : reasonOf(outcome)),
+    });
+  });
   // Summaries are deleted before the webhooks that they may use.
   for (const step of refused.size === 0 ? plan.settings.filter(isDeletion).reverse() : []) {
-    const message = await change(progress, () => storeSetting(client, step));
-    if (message !== null) refused.set(step.name, message);
-    progress.advance();
+    settle(step.name, await change(progress, () => storeSetting(client, step)));
   }
   return result();
 }
@@ -512,49 +514,41 @@ const renameJob = (former: string, name: string, client: ApiClient, progress: Pr
     return client.send({ method: 'POST', path, body: JSON.stringify({ name }), about: `job ${former}` });
   });
 
-/** Creates, updates or restores a job. Returns the error message if the server rejects it, and otherwise null. */
-async function writeJob(
-  { name, body, undoes }: Pick<PlannedWrite, 'name' | 'body' | 'undoes'>,
-  client: ApiClient,
-  progress: Progress,
-  source: Source,
-): Promise<string | null> {
+type JobWrite = Pick<PlannedWrite, 'name' | 'body' | 'undoes'>;
+
+/** Creates, updates or restores a job. */
+function writeRequest({ name, body, undoes }: JobWrite, source: Source): JobRequest {
   const about = `job ${name}`;
-  if (undoes === undefined) {
-    const path = source === 'files' ? 'v1/jobs?applied' : 'v1/jobs';
-    return await change(progress, () => client.send({ method: 'POST', path, body, about }));
-  }
-  const path = `v1/jobs/${encodeURIComponent(name)}/changes/${undoes}/undo`;
-  return await change(progress, () => client.send({ method: 'POST', path, about }));
+  if (undoes === undefined)
+    return { method: 'POST', path: source === 'files' ? 'v1/jobs?applied' : 'v1/jobs', body, about };
+  return { method: 'POST', path: `v1/jobs/${encodeURIComponent(name)}/changes/${undoes}/undo`, about };
 }
 
-/** Deletes a job. If the job no longer exists, this counts as a success. */
-async function deleteJob(name: string, client: ApiClient, progress: Progress): Promise<string | null> {
-  return await change(progress, async () => {
-    const path = `v1/jobs/${encodeURIComponent(name)}?pruned`;
-    const answer = await client.send({ method: 'DELETE', path, about: `job ${name}` });
-    const isGone = answer.status === 404 && codeOf(answer) === 'job_not_found';
-    return isGone ? { ...answer, status: 200 } : answer;
-  });
-}
-
-type Sent = Awaited<ReturnType<ApiClient['send']>>;
+const deleteRequest = (name: string): JobRequest => ({
+  method: 'DELETE',
+  path: `v1/jobs/${encodeURIComponent(name)}?pruned`,
+  about: `job ${name}`,
+});
 
 const goOnAdvice = ({ done, total }: Progress): string =>
   `${done} of ${total} changes were made. Repeat the command to make the rest`;
 
-async function change(progress: Progress, send: () => Promise<Sent>): Promise<string | null> {
-  let answer: Sent;
+/** Returns the error message if the server rejects the change, and otherwise null. */
+const change = (progress: Progress, send: () => Promise<Outcome>): Promise<string | null> =>
+  withAdvice(progress, async () => reasonOf(await send()));
+
+async function withAdvice<Value>(progress: Progress, work: () => Promise<Value>): Promise<Value> {
   try {
-    answer = await send();
+    return await work();
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     throw new CliError(`${error.message}; ${goOnAdvice(progress)}`, error.exitCode);
   }
-  if (answer.status < 300) return null;
+}
+
+function reasonOf(outcome: Outcome): string | null {
+  if (outcome.status < 300) return null;
   // An error of the server itself, such as a missing leader, also affects all other jobs, so they aren't sent.
-  if (answer.status >= 500) {
-    throw new CliError(`${sentenceOf(answer).replace(/\.$/, '')}; ${goOnAdvice(progress)}`, exitCodes.refused);
-  }
-  return sentenceOf(answer);
+  if (outcome.status >= 500) throw new CliError(sentenceOf(outcome).replace(/\.$/, ''), exitCodes.refused);
+  return sentenceOf(outcome);
 }

@@ -71,6 +71,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'DELETE /v1/reruns/:rerun': { because: 'it only applies to the steps of one rerun' },
   'POST /v1/not-repeated-runs/dismiss': 'dismiss',
   'POST /v1/applied-jobs': noWork,
+  'POST /v1/job-batches': { because: 'it only passes its requests on to their routes' },
   'POST /v1/rehearsals': onlyReads,
   'POST /v1/job-checks': onlyReads,
   'POST /v1/nodes/match': onlyReads,

@@ -1137,6 +1137,8 @@ const executionCases: Case[] = [
     body: '{"jobs":[{"job":{"name":"new","schedule":"@daily","command":"true"}},{"job":{"name":"a b"}}],"deleted":["ended"]}',
   },
   { ask: 'POST /v1/job-checks', body: '{"jobs":[],"settings":{"timezone":"Mars"}}', code: 'job_check_invalid' },
+  { ask: 'POST /v1/job-batches', body: '{"groups":[[{"method":"DELETE","path":"/v1/jobs/unknown"}]]}' },
+  { ask: 'POST /v1/job-batches', body: '{"groups":[[]]}', code: 'job_batch_invalid' },
   { ask: 'GET /v1/launches?state=skipped' },
   { ask: 'GET /v1/launches?state=lost' },
   { ask: 'GET /v1/launches?state=queued' },
