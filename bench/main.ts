@@ -11,6 +11,7 @@ import { midnightCases } from './midnight/cases.ts';
 import { markdownResults } from './report/markdown.ts';
 import { htmlPage, type Report } from './report/page.ts';
 import { badDayCases, badDayName, badDaySuite } from './suites/bad-day.ts';
+import { featureCases, featuresName, featuresSuite } from './suites/features.ts';
 import { fleetCases, fleetName, fleetSuite } from './suites/fleet.ts';
 import { suites } from './suites/index.ts';
 import { midnightName, midnightSuite } from './suites/midnight.ts';
@@ -27,10 +28,11 @@ async function main(): Promise<number> {
   // Each child process has a listener that ends it when this process exits.
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
-    alone: [...namesOf(suites), midnightName, fleetName, remindersName, badDayName],
+    alone: [...namesOf(suites), featuresName, midnightName, fleetName, remindersName, badDayName],
     beside: namesOf(besideSuites(lineupWith([]))),
     cases: {
       [midnightName]: midnightCases.map(({ name }) => name),
+      [featuresName]: featureCases,
       [fleetName]: fleetCases,
       [remindersName]: reminderCases,
       [badDayName]: badDayCases,
@@ -83,6 +85,7 @@ function offeredSuites({ beside, quick, comparison, sustainedSeconds }: BenchOpt
   if (beside.length === 0)
     return [
       ...suites,
+      featuresSuite(comparison),
       midnightSuite(comparison),
       fleetSuite(comparison),
       remindersSuite(comparison),

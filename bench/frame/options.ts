@@ -71,7 +71,7 @@ export const usage = `npm run bench -- [options]
   --sustain SECONDS  how long the suite 'memory' runs jobs while it measures (default: 60; its targets require 1200)
   --help             print this help
 
-With --only midnight, fleet or reminders:
+With --only midnight, fleet or reminders (--case and --dkron also with features):
   --case NAME        only run this case; can be repeated
   --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
   --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)

@@ -23,13 +23,18 @@ export function systemsOf(scope: Scope, options: ComparisonOptions): readonly Sy
   if (isSelected('previous')) {
     systems.push(build('previous', previousRelease.name, options.previous ?? buildPreviousRelease(scope)));
   }
-  if (!isSelected('dkron')) return systems;
+  const dkron = isSelected('dkron') ? findDkron(options, options.systems.includes('dkron')) : null;
+  return dkron === null ? systems : [...systems, system('dkron', 'Dkron', [dkron])];
+}
+
+/** Returns the path of Dkron's program, or null if it isn't installed. */
+export function findDkron(options: ComparisonOptions, isRequired: boolean): string | null {
   const dkron = options.dkron ?? programInPath('dkron');
-  if (dkron !== null) return [...systems, system('dkron', 'Dkron', [dkron])];
+  if (dkron !== null) return dkron;
   const advice = 'there is no dkron in PATH: name the program with --dkron';
-  if (options.systems.includes('dkron')) throw new Error(advice);
+  if (isRequired) throw new Error(advice);
   process.stderr.write(`bench: Dkron is left out, because ${advice}\n`);
-  return systems;
+  return null;
 }
 
 const build = (key: SystemKey, name: string, folder: string): System =>

@@ -1,11 +1,14 @@
 import { figure } from '../bad-day/figures.ts';
+import { compareWithDkron } from '../features/beside-dkron.ts';
 import { drawnName, writeEstate } from '../features/estate.ts';
 import { type Cost, Player } from '../features/player.ts';
 import { changes, creations, type Row, reads } from '../features/rows.ts';
 import type { Effort } from '../frame/effort.ts';
+import type { ComparisonOptions } from '../frame/options.ts';
 import { atMost, type Findings, type Reading } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
-import type { Suite } from '../frame/suite.ts';
+import type { Experiment, Suite } from '../frame/suite.ts';
+import { findDkron } from '../midnight/systems.ts';
 import { startApplication } from '../reminders/application.ts';
 import { closedLoop } from '../support/closed-loop.ts';
 import { until } from '../support/cluster.ts';
@@ -17,15 +20,27 @@ const targets = { growth: { one: 2, all: 12 }, roundTrips: 20, delayMs: 500 } as
 /** Smaller costs are within the noise of the server's periodic work, so growth is measured from this one. */
 const NOISE_MS = 10;
 
-export const featuresSuite: Suite = {
-  name: 'features',
+export const featuresName = 'features';
+export const featureCases = ['mixed', 'dkron'];
+
+export const featuresSuite = (options: ComparisonOptions): Suite => ({
+  name: featuresName,
   about: 'commands, the requests of pages, and changes, with mixed jobs and with ten times as many',
   isOptional: true,
   async open(scope, effort) {
     const size = effort.amount(300, 10);
-    return [{ type: 'experiment', name: `${size * GROWTH} jobs`, run: () => compare(scope, effort, size) }];
+    const isSelected = (name: string): boolean => options.cases.length === 0 || options.cases.includes(name);
+    const experiments: Experiment[] = [];
+    if (isSelected('mixed'))
+      experiments.push({ type: 'experiment', name: `${size * GROWTH} jobs`, run: () => compare(scope, effort, size) });
+    const dkron = isSelected('dkron') ? findDkron(options, options.cases.includes('dkron')) : null;
+    if (dkron !== null) {
+      const run = () => compareWithDkron(scope, dkron, size * GROWTH);
+      experiments.push({ type: 'experiment', name: `${size * GROWTH} plain jobs beside Dkron, p50`, run });
+    }
+    return experiments;
   },
-};
+});
 
 interface Played extends Cost {
   readonly row: Row;

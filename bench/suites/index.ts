@@ -1,7 +1,6 @@
 import type { Suite } from '../frame/suite.ts';
 import { apiSuite } from './api.ts';
 import { clusterSuite, etcdSuite } from './cluster.ts';
-import { featuresSuite } from './features.ts';
 import { keeperSuite } from './keeper.ts';
 import { latenessSuite } from './lateness.ts';
 import { launchesSuite } from './launches.ts';
@@ -33,7 +32,6 @@ export const suites: readonly Suite[] = [
   threadsSuite,
   listsSuite,
   morningSuite,
-  featuresSuite,
   launchesSuite,
   keeperSuite,
   plannedSuite,

@@ -70,7 +70,6 @@ const names = [
   'threads',
   'lists',
   'morning',
-  'features',
   'launches',
   'keeper',
   'planned',
@@ -84,6 +83,7 @@ const names = [
   'cluster',
   'etcd',
   'outbound',
+  'features',
 ];
 /** Suites that all start several nodes in a similar way. They only run with `BENCH=all`, because they take long. */
 const similar = names.slice(names.indexOf('threads'));
