@@ -51,12 +51,15 @@ const mostValues = 1_000_000;
  */
 export class YamlText {
   readonly documents: readonly Document.Parsed[];
+  /** False if the text has neither anchors nor tags, so that its documents needn't be searched for them. */
+  readonly #mayHaveMarks: boolean;
   readonly #lines = new LineCounter();
   readonly #targets = new Map<Alias, Node>();
   readonly #known = new Map<Node, Map<ReadAs, Read | null>>();
 
   /** Parses a text. Like `read`, it throws a `YamlFault` if the text is invalid. */
   constructor(text: string, schema: 'core' | 'json' = 'core') {
+    this.#mayHaveMarks = /[&!]/.test(text);
     this.documents = [...parseAllDocuments(text, { schema, merge: true, lineCounter: this.#lines })];
     for (const document of this.documents) {
       const [error] = document.errors;
@@ -64,6 +67,7 @@ export class YamlText {
         const { line } = this.#lines.linePos(error.pos[0]);
         throw new YamlFault(line, `${sentenceOf(error)}${describePastedCharacters(text, line)}`);
       }
+      if (!this.#mayHaveMarks) continue;
       const anchors = new Map<string, Node>();
       visit(document, {
         Node: (_, node) => {
@@ -80,6 +84,7 @@ export class YamlText {
    * quote the word, which is often a password.
    */
   describeDroppedWords(document: Document.Parsed): readonly string[] {
+    if (!this.#mayHaveMarks) return [];
     const aliased = new Set<Node>(this.#targets.values());
     const sentences: string[] = [];
     visit(document, {

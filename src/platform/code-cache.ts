@@ -11,8 +11,10 @@ const bundle = fileURLToPath(new URL('../..', import.meta.url));
  * Returns where the compiled code of a script is cached. This includes scripts of packages, which are outside of the
  * bundle.
  */
-export const cachePath = (filename: string): string =>
-  join(bundle, 'code', relative(bundle, filename).split(sep).join('+'));
+export function cachePath(filename: string): string {
+  const inBundle = filename.startsWith(bundle) ? filename.slice(bundle.length) : relative(bundle, filename);
+  return `${bundle}code${sep}${inBundle.replaceAll(sep, '+')}`;
+}
 
 function readCache(filename: string): Buffer | undefined {
   try {
@@ -28,24 +30,47 @@ function readCache(filename: string): Buffer | undefined {
  */
 const unusedByLmdb: ReadonlySet<string> = new Set(['msgpackr', 'weak-lru-cache']);
 
+interface Loaded {
+  exports: unknown;
+}
+
+const commandsFolder = join(bundle, 'commands') + sep;
+const commandScripts = new Map<string, Loaded>();
+
+/** A command needs dozens of small scripts, and Node.js takes longer to find each of them than to run it. */
+function loadCommandScript(filename: string): unknown {
+  const known = commandScripts.get(filename);
+  if (known !== undefined) return known.exports;
+  const module = { exports: {} };
+  commandScripts.set(filename, module);
+  runScript(module, filename);
+  return module.exports;
+}
+
 function requireOf(filename: string): (id: string) => unknown {
-  const load = createRequire(filename);
+  let ofNode: NodeJS.Require | undefined;
+  const load = (id: string): unknown => {
+    const path = id.startsWith('.') ? join(dirname(filename), id) : '';
+    if (path.startsWith(commandsFolder)) return loadCommandScript(path);
+    // Requiring it would evaluate all its properties, such as the standard input.
+    if (id === 'node:process') return process;
+    ofNode ??= createRequire(filename);
+    return ofNode(id);
+  };
   if (!filename.endsWith(join('lmdb', 'dist', 'index.cjs'))) return load;
   return (id) => (unusedByLmdb.has(id) ? {} : load(id));
 }
 
 /**
- * Makes `require` use code that `src/packaging/build/compile-code.mjs` has compiled in advance. If it was compiled for a different
+ * Uses the code that `src/packaging/build/compile-code.mjs` has compiled in advance. If it was compiled for a different
  * version of Node.js or with other flags, V8 ignores it and compiles the script again.
  */
-function useCompiledCode(extensions: NodeJS.RequireExtensions): void {
-  extensions['.js'] = (module, filename) => {
-    const cachedData = readCache(filename);
-    const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'utf8')}\n})`;
-    const script = new Script(source, { filename, ...(cachedData === undefined ? {} : { cachedData }) });
-    const run: (this: unknown, ...given: readonly unknown[]) => void = script.runInThisContext();
-    run.call(module.exports, module.exports, requireOf(filename), module, filename, dirname(filename));
-  };
+function runScript(module: Loaded, filename: string): void {
+  const cachedData = readCache(filename);
+  const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'utf8')}\n})`;
+  const script = new Script(source, { filename, ...(cachedData === undefined ? {} : { cachedData }) });
+  const run: (this: unknown, ...given: readonly unknown[]) => void = script.runInThisContext();
+  run.call(module.exports, module.exports, requireOf(filename), module, filename, dirname(filename));
 }
 
-useCompiledCode(createRequire(import.meta.url).extensions);
+createRequire(import.meta.url).extensions['.js'] = runScript;

@@ -356,6 +356,8 @@ const minRetryPauseMs = 1_000;
  */
 const idleMs = 1_000;
 const noticeMs = 10;
+/** The first use of `performance` would load ten modules of Node.js. */
+const uptimeMs = (): number => process.uptime() * 1_000;
 
 type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
@@ -611,7 +613,7 @@ export class ApiClient {
     { method, path, body, contentType = 'application/json', timeoutMs = answerTimeoutMs }: ApiRequest,
     signal?: AbortSignal,
   ): Promise<HttpResponse> {
-    if (performance.now() - this.#answeredAtMs > idleMs) await setTimeout(noticeMs);
+    if (uptimeMs() - this.#answeredAtMs > idleMs) await setTimeout(noticeMs);
     const answer = await this.#connections.send({
       method,
       path: `${this.url.pathname}${path}`,
@@ -620,7 +622,7 @@ export class ApiClient {
       timeoutMs,
       signal,
     });
-    this.#answeredAtMs = performance.now();
+    this.#answeredAtMs = uptimeMs();
     return answer;
   }
 

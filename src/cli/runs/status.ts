@@ -54,18 +54,18 @@ async function printJob(name: string, { api }: ApiOptions, host: CliHost): Promi
 
 async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
   if (options.json) return showTop({ ...options, once: true }, host);
-  // The server reads both at the same time.
-  const shownJobs = withApi(options.api, host, (client) => showBriefly(client, host));
-  const [further] = await Promise.all([
-    withApi(options.api, host, async (client) => {
+  await withApi(options.api, host, async (client) => {
+    // The server reads both at the same time.
+    const shownJobs = showBriefly(client, host);
+    const readFurther = async (): Promise<string> => {
       const time = await timeFormatFor(client);
       const unrepeated = await readUnrepeatedText(client, { limit: briefUnrepeated, shownJobs }, time, host);
       const pauses = await readPausesText(client, time);
       return unrepeated + pauses + (await readActiveRerunsText(client)) + (await readUnheardText(client));
-    }),
-    shownJobs,
-  ]);
-  host.output.out(further);
+    };
+    const [further] = await Promise.all([readFurther(), shownJobs]);
+    host.output.out(further);
+  });
 }
 
 /** Deliveries and cycles wait during a pause, and no other part of the status shows them. */

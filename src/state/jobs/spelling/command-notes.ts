@@ -33,6 +33,7 @@ const hasCronEscape = (command: string): boolean =>
 
 /** If the response is piped or its status is printed, the command probably checks it. */
 function ignoresHttpErrors(script: string): boolean {
+  if (!script.includes('curl')) return false;
   const alone = pipelinesOf(script).filter(({ commands, isSubstituted }) => commands.length === 1 && !isSubstituted);
   const calls = alone.flatMap(({ commands }) => commands).filter((command) => programNameOf(command) === 'curl');
   const checksStatus = /^(?:-[a-zA-Z]*[fwK]|--fail|--write-out|--config|--version)/;

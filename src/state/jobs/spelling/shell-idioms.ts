@@ -17,6 +17,7 @@ const ownArgument = [
   String.raw`\bprocess\.argv\[1\]|\b__filename\b|\b(?:require\.main|mainModule|module)\.filename\b`,
   String.raw`\$argv\[0\]|\$PROGRAM_NAME\b`,
 ].join('|');
+const ownPathInShell = new RegExp(ownPath);
 const anyOwnPath = new RegExp(`${ownPath}|${ownArgument}`);
 /** Only the name of the file, which is the same in each run. */
 const nameOnly = String.raw`basename[\s(]{1,9}(?:--\s)?"?(?:${ownPath}|${ownArgument}|__file__)|${ownPath}(?:\[0\])?##\*/\}`;
@@ -93,9 +94,9 @@ export function usesOfOwnPath(script: string): OwnPathUses {
   const searchesItself = (paths !== code && searchByName.test(code)) || searchForFormerName.test(code);
   const locksOwnFile = /\bopen\([^\n,+]{0,40}__file__\)*[,)]/.test(paths) && /\b(?:flock|lockf)\b/.test(paths);
   const lock = lockOnItself.test(paths) || searchesItself || locksOwnFile;
-  const unknown = !folder && !lock && needsStablePath(withoutLiterals(paths));
+  const unknown = !folder && !lock && anyOwnPath.test(paths) && needsStablePath(withoutLiterals(paths));
   return {
-    any: new RegExp(ownPath).test(withoutLiterals(code)),
+    any: ownPathInShell.test(code) && ownPathInShell.test(withoutLiterals(code)),
     folder,
     lock,
     name: decisionByName.test(code),
