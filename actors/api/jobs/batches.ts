@@ -1,3 +1,4 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { listOf, objectOf, oneOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { ERROR_HEADER } from '../server/answers.ts';
@@ -53,36 +54,47 @@ const sendBatch = route('POST /v1/job-batches', {
 
 export const batchRoutes = [sendBatch];
 
+/** A server that has more new requests in one turn refuses further ones, also those of other clients. */
+const REQUESTS_PER_TURN = 16;
+
 function performGroups(call: Call, groups: readonly Group[], after: Services['after']): void {
   const stream = call.stream({ status: 200, headers: [['Content-Type', LINES_TYPE]] });
   let hasClient = true;
   call.onAborted(() => {
     hasClient = false;
   });
+  const continueSoon = (turn: () => void): void => void after(0, () => hasClient && turn());
   const performFrom = (at: number): void => {
     const group = groups[at];
-    if (group === undefined || !hasClient) {
+    if (group === undefined) {
       stream.end();
       return;
     }
-    performGroup(call, group, (answers) => {
+    const work = performGroup(call, group, (answers) => {
       stream.write(Buffer.from(`${JSON.stringify(answers.map(outcomeOf))}\n`));
       if (answers.some(({ status }) => status >= 300)) stream.end();
-      else after(0, () => performFrom(at + 1));
+      else continueSoon(() => performFrom(at + 1));
     });
+    runInSlices(
+      work,
+      (_, turn) => continueSoon(turn),
+      () => undefined,
+    );
   };
   performFrom(0);
 }
 
-function performGroup(call: Call, group: Group, done: (answers: readonly HttpAnswer[]) => void): void {
+function* performGroup(call: Call, group: Group, done: (answers: readonly HttpAnswer[]) => void): TimeSliced<void> {
   const answers: HttpAnswer[] = [];
   let open = group.length;
-  for (const [at, { method, path, body = '' }] of group.entries())
+  for (const [at, { method, path, body = '' }] of group.entries()) {
+    if (at > 0 && at % REQUESTS_PER_TURN === 0) yield;
     call.perform({ method, target: path, body: Buffer.from(body) }, (answer) => {
       answers[at] = answer;
       open -= 1;
       if (open === 0) done(answers);
     });
+  }
 }
 
 function outcomeOf({ status, headers, body }: HttpAnswer): object {

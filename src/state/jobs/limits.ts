@@ -1,7 +1,7 @@
 export const jobLimits = {
   /** Maximum number of jobs that `apply` reports as unchanged in one request. */
   filedJobsPerRequest: 500,
-  /** Maximum number of requests in a batch that are handled at the same time. They are decoded and checked in one turn. */
+  /** Maximum number of requests in a batch that are handled at the same time. */
   requestsPerGroup: 64,
   /** Maximum size of a set of jobs that is checked in one request: about 15,000 usual jobs, which are parsed in one turn. */
   checkedSetBytes: 8 << 20,
