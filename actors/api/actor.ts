@@ -484,12 +484,12 @@ class ApiActor implements Actor<ApiCommand> {
         this.#stateMoved(message);
         return;
       case 'proposalApplied':
-        this.#state.refresh();
         // If the `state` actor has not reported this log index yet, it has restarted, and doesn't send its changes to
         // this actor at the moment. The caches may therefore lack the change that was just applied.
-        if (message.index > this.#appliedIndex) this.#stateSubscription.changesMissed();
-        this.#access.stateChanged();
-        this.#defaultZone.invalidate();
+        if (message.index > this.#appliedIndex) {
+          this.#refreshState();
+          this.#stateSubscription.changesMissed();
+        }
         this.#proposer.receive(message);
         return;
       case 'proposalRefused':
@@ -654,13 +654,17 @@ class ApiActor implements Actor<ApiCommand> {
     done();
   }
 
-  #stateMoved(event: StateTextEvent): void {
-    const missedSome = event.type === 'following' || event.after !== this.#appliedIndex;
-    this.#appliedIndex = event.appliedIndex;
+  #refreshState(): void {
     this.#state.refresh();
     this.#access.stateChanged();
     this.#defaultZone.invalidate();
     this.#cluster.stateChanged();
+  }
+
+  #stateMoved(event: StateTextEvent): void {
+    const missedSome = event.type === 'following' || event.after !== this.#appliedIndex;
+    this.#appliedIndex = event.appliedIndex;
+    this.#refreshState();
     if (event.type === 'following') this.#events.following(event.appliedIndex);
     else this.#events.changed(event.after, event.appliedIndex, event.changes);
     if (event.type === 'stateTold') {

@@ -29,6 +29,7 @@ export function oncePerObject<Source extends object, Value extends object>(
 export function keepRecent<Key, Value>(cache: Map<Key, Value>, key: Key, value: Value, most: number): void {
   cache.delete(key);
   cache.set(key, value);
+  if (cache.size <= most) return;
   const [oldest] = cache.keys();
-  if (cache.size > most && oldest !== undefined) cache.delete(oldest);
+  if (oldest !== undefined) cache.delete(oldest);
 }

@@ -1,3 +1,4 @@
+import { keepRecent } from '../common/caches.ts';
 import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs } from '../common/units.ts';
 import { parseRfc3339, SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
@@ -287,6 +288,7 @@ const LONGEST_KEPT = 256;
 export class ScheduleInterner {
   readonly #options: Omit<CompileOptions, 'jobName'>;
   readonly #results = new Map<string, CompileResult>();
+  #latest: CompileResult | null = null;
 
   constructor(zones: ZoneSource, extensions: DayExtensions, calendars = noCalendars) {
     this.#options = { zones, extensions, calendars };
@@ -306,17 +308,10 @@ export class ScheduleInterner {
     const hours = spec.hours == null ? '' : `${spec.hours}\0${spec.latestOnly}`;
     const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}\0${hours}`;
     const known = this.#results.get(key);
-    if (known !== undefined) {
-      this.#results.delete(key);
-      this.#results.set(key, known);
-      return known;
-    }
-    const result = compileSchedule(spec, { jobName, ...this.#options });
-    for (const oldest of this.#results.keys()) {
-      if (this.#results.size < limits.compiledSchedules) break;
-      this.#results.delete(oldest);
-    }
-    this.#results.set(key, result);
+    const result = known ?? compileSchedule(spec, { jobName, ...this.#options });
+    // The checks of one job ask many times in a row, and moving an entry costs more than finding it.
+    if (result !== this.#latest) keepRecent(this.#results, key, result, limits.compiledSchedules);
+    this.#latest = result;
     return result;
   }
 

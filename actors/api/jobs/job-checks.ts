@@ -9,7 +9,7 @@ import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authe
 import { refusedSecret } from '../secrets/secrets.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
-import { type Checking, warningContext } from './job-warnings.ts';
+import { type Checking, examine } from './job-warnings.ts';
 
 /**
  * Returns why the caller must not save this definition, or null. The caller must be allowed to use the job, its parents
@@ -54,12 +54,17 @@ interface Sent {
 }
 
 /** Refuses a valid job with a setting that wouldn't do what its author means. Returns null if it has none. */
-export function refuseMistakes(services: Checking, job: SubmittedJob, sent: Sent): Failure | null {
+export function refuseMistakes(
+  services: Checking,
+  job: SubmittedJob,
+  sent: Sent,
+  { context, refusals } = examine(services, job),
+): Failure | null {
   const { unknownKeys, isShort, statesMode = false } = sent;
   const readStored = () => services.state.job(job.name);
   const refusal = [
     ...unknownKeyRefusals(unknownKeys, job.executor),
-    ...refusalsOfSave(job, readStored, warningContext(services, undefined)),
+    ...refusalsOfSave(job, readStored, context, refusals),
     ...unstatedSecretRefusals(job, statesMode, readStored),
   ].find(({ isAcceptedByDkron }) => isShort || !isAcceptedByDkron);
   if (refusal === undefined) return null;

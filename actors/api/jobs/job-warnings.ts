@@ -1,7 +1,9 @@
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
-import { namesIn } from '../../../src/state/jobs/definition/job-refusals.ts';
+import { findRefusals, namesIn } from '../../../src/state/jobs/definition/job-refusals.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
+import type { Refusal } from '../../../src/state/jobs/definition/refusal.ts';
+import type { JobDefinition } from '../../../src/state/jobs/records.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { liveTagsOf } from '../nodes/member-views.ts';
 import { isSigningKey } from '../secrets/signing-keys.ts';
@@ -27,6 +29,17 @@ export function warningContext(services: Checking, hasMailServer: boolean | unde
     hasMailServer,
     hasDefaultRecipients: defaultRecipientsIn(state).length > 0,
   };
+}
+
+/** What both the refusals and the warnings of a save begin with. */
+export interface Examination {
+  readonly context: WarningContext;
+  readonly refusals: readonly Refusal[];
+}
+
+export function examine(services: Checking, job: JobDefinition): Examination {
+  const context = warningContext(services, undefined);
+  return { context, refusals: findRefusals(job, context) };
 }
 
 export const listWarnings = route('GET /v1/jobs/:job/warnings', {

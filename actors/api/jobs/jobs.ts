@@ -68,7 +68,7 @@ import { refuseDraft, refuseMistakes } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
 import { findJobOfVersion } from './job-versions.ts';
-import { listWarnings, warningContext } from './job-warnings.ts';
+import { examine, listWarnings } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
 import { jobsWithUndoneInstances } from './nodes/undone-instances.ts';
@@ -468,14 +468,16 @@ const saving = {
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
     const statesMode = sent.executorConfig?.[placeholderModeKey] !== undefined;
+    const examined = examine(services, job);
     checkOutcome(
-      refuseMistakes(services, job, { ...decoded, statesMode }) ?? refuseSaveThatLosesNodes(services, caller, job),
+      refuseMistakes(services, job, { ...decoded, statesMode }, examined) ??
+        refuseSaveThatLosesNodes(services, caller, job),
     );
     const save = (hasMailServer?: boolean): Reply<never> => {
       const ofSpelling = (decoded.warnings ?? []).map((text) => ({ field: '', text }));
       const found = call.isInBatch
         ? []
-        : [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];
+        : [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer }, examined)];
       const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
         checkOutcome(namingParent(refuseParent(services.state, job)));
@@ -650,10 +652,11 @@ export function findWarnings(
   services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>,
   job: SubmittedJob,
   { unknownKeys, hasMailServer }: SentJob,
+  { context, refusals } = examine(services, job),
 ): readonly Remark[] {
   return [
     ...remarks('unrelatedKey', '', describeIgnoredKeys(unknownKeys, job.executor)),
-    ...locateWarnings(job, warningContext(services, hasMailServer)),
+    ...locateWarnings(job, hasMailServer === undefined ? context : { ...context, hasMailServer }, refusals),
     ...remarks('invalidPlans', 'params', warnOfInvalidPlans(services.state, job)),
   ];
 }

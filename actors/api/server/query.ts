@@ -32,6 +32,10 @@ export class Query {
     this.dropped = this.#droppedPairs[0] ?? null;
   }
 
+  get isEmpty(): boolean {
+    return this.#values.size === 0;
+  }
+
   /** Leaves out the parameters that `map` reads for one of the names in `maps`. */
   names(maps: readonly string[] = []): readonly string[] {
     return [...this.#values.keys()].filter((text) => maps.every((name) => memberKey(text, name) === ''));

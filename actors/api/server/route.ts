@@ -194,8 +194,8 @@ const parameterOf = ([name, { description = '', ...schema }]: readonly [string, 
   ...(schema.type === 'object' ? { style: 'deepObject', explode: true } : {}),
 });
 
-function readQuery(schemas: QuerySchemas, query: Query): Readonly<Record<string, unknown>> {
-  const read = ([name, schema]: readonly [string, Schema]): unknown => {
+function readQuery(schemas: readonly (readonly [string, Schema])[], query: Query): Readonly<Record<string, unknown>> {
+  const read = (name: string, schema: Schema): unknown => {
     if (schema.isUnchecked === true) return query.get(name);
     if (schema.type === 'object') return Object.fromEntries(query.map(name));
     const text = query.get(name) ?? '';
@@ -203,7 +203,9 @@ function readQuery(schemas: QuerySchemas, query: Query): Readonly<Record<string,
     const isMissing = schema.type === 'boolean' ? !query.has(name) : given === '';
     return isMissing ? schema.default : readQueryValue(schema, given, name);
   };
-  return Object.fromEntries(Object.entries(schemas).map((one) => [one[0], read(one)]));
+  const values: Record<string, unknown> = {};
+  for (const [name, schema] of schemas) values[name] = read(name, schema);
+  return values;
 }
 
 /** Throws if the body is not valid JSON. Undefined if it is missing, so that the schema says what is expected. */
@@ -232,6 +234,7 @@ export function route<
   const names = [...pattern.matchAll(/:([a-z]+)|[*]$/g)].map(([, name = 'path']) => name);
   const [[usualStatus = ''] = []] = Object.entries(answers);
   const content = body === undefined ? rawBody : jsonOf(body);
+  const querySchemas = Object.entries(query ?? {});
   const unknownInput = unknownInputOf(target, access === 'inbound');
   const successes = Object.entries<Answer>(answers).map(([status, [description, schema, headers]]) => {
     const all = { ...(schema.type === 'array' ? total : {}), ...headers };
@@ -243,7 +246,7 @@ export function route<
     ...(headers === undefined ? {} : { headers }),
     ...(isBodyOptional === undefined ? {} : { isBodyOptional }),
     summary,
-    query: Object.entries(query ?? {}).map(parameterOf),
+    query: querySchemas.map(parameterOf),
     ...(content === undefined ? {} : { body: content }),
     responses: {
       ...responses,
@@ -286,7 +289,7 @@ export function route<
       const path = Object.fromEntries(names.map((name, at) => [name, parameters[at] ?? '']));
       checkQuery(unknownInput, call.query, query ?? {});
       if (content === undefined) checkUnreadBody(unknownInput, call.request.body);
-      const values = readQuery(query ?? {}, call.query);
+      const values = readQuery(querySchemas, call.query);
       code = invalid ?? code;
       const given = body === undefined ? undefined : readJson(body, parseJson(call.request.body, isBodyOptional));
       const input = { path, query: values, body: given, caller: call.caller, call };

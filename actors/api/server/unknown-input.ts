@@ -93,6 +93,7 @@ export function checkQuery(rule: UnknownInput, query: Query, schemas: Readonly<R
     throw new InvalidValue('', `can't decode ${query.dropped.slice(0, SHOWN_CHARACTERS)}: write % as %25 and ; as %3B`);
   if (rule === 'refused' && query.repeated !== null)
     throw new InvalidValue('', `the parameter ${quoted(query.repeated)} can only be sent once`);
+  if (query.isEmpty) return;
   const declared = Object.keys(schemas);
   const maps = declared.filter((name) => schemas[name]?.type === 'object');
   const unknown = query.names(maps).filter((name) => !declared.includes(name) && !commonParameters.includes(name));

@@ -23,7 +23,8 @@ interface Effects {
 }
 
 export function hoursNotes(job: TimedJob, rules: JobRules, nowMs: WallMs): readonly string[] {
-  const openings = openingsOf(rules, { ...job, hours: job.hours ?? null });
+  if (job.hours == null) return [];
+  const openings = openingsOf(rules, { ...job, hours: job.hours });
   if (openings === null || job.parentJob !== '' || !Number.isFinite(openings(nowMs).untilMs)) return [];
   // These times depend on when the job was saved, or on the node, so an example could be wrong.
   if (intervalMsOf(job.schedule) !== null || (job.perNode === true && hasHashedTimes(job)))
@@ -44,12 +45,13 @@ function findEffects(job: TimedJob, rules: JobRules, openings: Openings, nowMs: 
     return dueMs;
   };
   const { firstMs, lastMs } = periodOf(job);
+  const withoutHours = { ...job, hours: null };
   const waits: Effects['waits'][number][] = [];
   let hasAllowedTimes = false;
   let leftOutMs: number | null = null;
   let afterMs = Math.max(nowMs, firstMs - 1);
   for (let period = 0; period < EXAMINED_PERIODS; period += 1) {
-    const plainMs = nextOf({ ...job, hours: null }, afterMs);
+    const plainMs = nextOf(withoutHours, afterMs);
     if (!Number.isFinite(plainMs) || plainMs > lastMs) break;
     const startMs = firstAllowedMs(openings, plainMs);
     const dueMs = nextOf(job, afterMs);

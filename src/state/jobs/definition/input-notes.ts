@@ -19,12 +19,13 @@ export function findFlippingDistance(
   nowMs: WallMs,
 ): number | undefined {
   if (leader.timezone === other.timezone && !`${leader.schedule}${other.schedule}`.includes('TZ=')) return undefined;
+  const anchored = { ...other, anchorMs: nowMs };
   const distanceAfter = (fromMs: number): number => {
     const [leaderMs] = rules.dueTimes(leader, nowMs, wallMs(fromMs));
     if (leaderMs === undefined) return 0;
     const wantedMs = wallMs(leaderMs + offsetMs);
     const [laterMs = Number.POSITIVE_INFINITY] = rules.dueTimes(other, nowMs, wallMs(wantedMs - 1));
-    const earlierMs = previousDueMs(rules, { ...other, anchorMs: nowMs }, wantedMs) ?? Number.NEGATIVE_INFINITY;
+    const earlierMs = previousDueMs(rules, anchored, wantedMs) ?? Number.NEGATIVE_INFINITY;
     return (wantedMs - earlierMs <= laterMs - wantedMs ? earlierMs : laterMs) - wantedMs;
   };
   const currentMs = distanceAfter(nowMs);

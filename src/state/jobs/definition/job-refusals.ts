@@ -49,10 +49,12 @@ export function refusalsOfSave(
   job: JobDefinition,
   readStored: () => JobDefinition | undefined,
   context: RefusalContext,
+  found = findRefusals(job, context),
 ): readonly Refusal[] {
+  if (found.length === 0) return found;
   // An imported command does what it did in its former scheduler, whatever that is.
   const isImported = Object.keys(job.metadata ?? {}).some((key) => importKeys.has(key));
-  const refusals = findRefusals(job, context).filter(({ field }) => !isImported || field !== 'executor_config.command');
+  const refusals = found.filter(({ field }) => !isImported || field !== 'executor_config.command');
   const stored = refusals.length === 0 ? undefined : readStored();
   if (stored === undefined) return refusals;
   const known = new Set(findRefusals(stored, context).map(({ field, text }) => `${field}: ${text}`));
@@ -117,12 +119,12 @@ export const hasNoDueTime = (schedule: string): string =>
   `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;
 
 function* tagRefusals({ tags }: JobDefinition, { nodes }: RefusalContext): Generator<Refusal> {
-  const selector = selectorOf(tags);
-  if (selector.count <= 0) {
+  if (tags === null) return;
+  if (selectorOf(tags).count <= 0) {
     const text = 'the number of nodes in a tag must be greater than 0; otherwise the job runs on no node';
     yield { field: 'tags', text, isAcceptedByDkron: true };
   }
-  for (const [key, written] of Object.entries(tags ?? {})) {
+  for (const [key, written] of Object.entries(tags)) {
     const text = hasCountInside(written)
       ? `only the first value in ${key}=${written} is used, and its number of nodes is ignored: write one number at the end, as in "web or api:1"`
       : findMisspelledTag(key, written, nodes ?? []);

@@ -196,8 +196,10 @@ function shellError(job: JobDraft, rules: JobRules, isPlain: boolean): JobError 
     return ofCodes === null ? null : `${field} ${ofCodes}`;
   };
   for (const [name, key] of executorKeys.get('shell') ?? []) {
-    const [field, value] = [`executor_config.${name}`, job.executorConfig?.[name] ?? ''];
-    const error = value === '' ? null : at(field, errorOf(field, key, value));
+    const value = job.executorConfig?.[name] ?? '';
+    if (value === '') continue;
+    const field = `executor_config.${name}`;
+    const error = at(field, errorOf(field, key, value));
     if (error !== null) return error;
   }
   return null;

@@ -55,8 +55,12 @@ export const jobWarnings = (job: JobDefinition, context: WarningContext): readon
   locateWarnings(job, context).map(({ text }) => text);
 
 /** Returns the warnings and notes about a job that may be saved. */
-export const locateWarnings = (job: JobDefinition, context: WarningContext): readonly Remark[] => [
-  ...findRefusals(job, context).flatMap(({ field, text, isAcceptedByDkron }) =>
+export const locateWarnings = (
+  job: JobDefinition,
+  context: WarningContext,
+  refusals = findRefusals(job, context),
+): readonly Remark[] => [
+  ...refusals.flatMap(({ field, text, isAcceptedByDkron }) =>
     remarks(isAcceptedByDkron ? 'acceptedMistake' : 'storedMistake', field, text),
   ),
   ...placeholderRemarks(job, context.hasVariable),
@@ -225,14 +229,13 @@ function leftOutNote(names: readonly string[]): string | null {
   return `the job doesn't run on ${names.slice(0, NAMED_AGENTS).join(', ')}${more}, because built-in tags such as dc don't select outbound agents. To include them, use a tag of your own, such as kind=db`;
 }
 
-function* retiredUrlNotes({ notify, processors, executorConfig }: JobDefinition): Generator<Remark> {
-  const settings = {
-    notify: notify?.to ?? [],
-    processors: Object.values(processors ?? {}).flatMap((config) => Object.values(config ?? {})),
-    executor_config: Object.values(executorConfig ?? {}),
-  };
-  for (const [field, values] of Object.entries(settings))
-    yield* remarks('retiredUrl', field, describeRetiredUrl(values));
+function retiredUrlNotes({ notify, processors, executorConfig }: JobDefinition): readonly Remark[] {
+  const ofProcessors = Object.values(processors ?? {}).flatMap((config) => Object.values(config ?? {}));
+  return [
+    ...remarks('retiredUrl', 'notify', describeRetiredUrl(notify?.to ?? [])),
+    ...remarks('retiredUrl', 'processors', describeRetiredUrl(ofProcessors)),
+    ...remarks('retiredUrl', 'executor_config', describeRetiredUrl(Object.values(executorConfig ?? {}))),
+  ];
 }
 
 function missingSecretWarnings(job: JobDefinition, { hasSecret }: WarningContext): readonly Remark[] {

@@ -117,8 +117,11 @@ export interface Remark {
   readonly secret?: string;
 }
 
+const none: readonly Remark[] = [];
+
 /** Returns a remark for each text. */
 export function remarks(name: RemarkName, field: string, texts: string | Iterable<string> | null): readonly Remark[] {
-  const all = typeof texts === 'string' ? [texts] : [...(texts ?? [])];
+  if (texts === null) return none;
+  const all = typeof texts === 'string' ? [texts] : [...texts];
   return all.map((text) => ({ name, isNote: remarkTable[name].isNote, field, text }));
 }

@@ -30,7 +30,8 @@ export interface UnusedKey {
 
 export function findUnusedKeys(job: Checked): readonly UnusedKey[] {
   const origins = originsOf(job);
-  return rules.flatMap((rule) => {
+  const usedRules = rules.filter(({ keys }) => keys.some((property) => job[property] != null));
+  return usedRules.flatMap((rule) => {
     const ignoring = origins.filter((origin) => !rule.origins.includes(origin));
     const isUsed = ignoring.length < origins.length;
     if (isUsed && ignoring.length === 0) return [];
