@@ -87,6 +87,7 @@ export function readAddresses(list: string): {
   readonly addresses: readonly string[];
   readonly invalid: readonly string[];
 } {
+  if (list === '') return { addresses: [], invalid: [] };
   if (list.length > LIST_CHARACTERS) return { addresses: [], invalid: [`${list.slice(0, 60)}…`] };
   const entries = list.match(/(?:"(?:[^"\\]|\\.)*"|<[^<>]*>|[^",;<])+/gs) ?? [];
   const found = entries

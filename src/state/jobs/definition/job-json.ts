@@ -163,7 +163,12 @@ export type JobDraft = { -readonly [Key in keyof Omit<SubmittedJob, 'processors'
  * A job without any fields set. As in Dkron, `concurrency` defaults to `allow` when a job is created, but to an empty
  * string when a job is restored from a file.
  */
-export const emptyDraft = (concurrency: 'allow' | ''): JobDraft => ({ ...nothing, concurrency });
+export function emptyDraft(concurrency: string): JobDraft {
+  // With a further key in the literal, the copy would be built key by key, which takes twenty times as long.
+  const draft = { ...nothing };
+  draft.concurrency = concurrency;
+  return draft;
+}
 
 const nothing = Object.fromEntries(
   namedFields.map((field) => [field.property, emptyValue(field)]),
@@ -336,7 +341,7 @@ const NOT_SENT: string = '\0';
 /** Parses the first JSON value of a request body as a job. Anything after it is ignored, as in Dkron. */
 export function decodeJob(body: Uint8Array): DecodedJob {
   const decoder = new JobDecoder(body);
-  const draft = { ...emptyDraft('allow'), concurrency: NOT_SENT };
+  const draft = emptyDraft(NOT_SENT);
   try {
     decoder.job(draft);
   } catch (error) {

@@ -5,7 +5,7 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { hasDueTimes, hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import { inboundRemarks } from '../../inbound/job-warnings.ts';
-import { selectorOf } from '../../nodes/node-selector.ts';
+import { type NodeSelector, selectorOf } from '../../nodes/node-selector.ts';
 import { spellingHints } from '../../nodes/tag-spellings.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
@@ -187,9 +187,8 @@ function* nodeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
       'tags select no nodes, because a job with placement: parent runs wherever its parent ran',
     );
   if (nodes === null || job.heartbeat !== null || job.placement === 'parent') return;
-  const tags = neededTags(job);
-  const selector = selectorOf(tags);
-  yield* unmatchedRemarks(tags, nodes, context.allNodes ?? nodes);
+  const selector = selectorOf(neededTags(job));
+  yield* unmatchedRemarks(selector, nodes, context.allNodes ?? nodes);
   yield* remarks('leftOutAgents', 'tags', leftOutNote(findLeftOutAgents(selector, nodes)));
   if (selector.hasWords) {
     yield* remarks('unknownTagValue', 'tags', unknownValueNotes(selector, nodes));
@@ -203,11 +202,10 @@ function* nodeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
 
 /** `--strict` judges the files, so a host that is only down gives no warning. */
 function* unmatchedRemarks(
-  tags: StringMap | null,
+  wanted: NodeSelector,
   running: readonly StringMap[],
   all: readonly StringMap[],
 ): Generator<Remark> {
-  const wanted = selectorOf(tags);
   if (wanted.count <= 0) return;
   const problem = kubernetesProblem(wanted, all);
   yield* remarks('noNode', 'tags', problem);

@@ -35,8 +35,8 @@ export function* settingRefusals(job: JobDefinition): Generator<Refusal> {
   const { partitioner = '' } = executor === 'kafka' ? config : {};
   if (partitioner !== '' && !isPartitioner(partitioner) && !partitioner.includes('${'))
     yield about('partitioner', `executor_config.${describePartitioners(partitioner)}`);
-  for (const [name, { type }] of executorKeys.get(executor) ?? []) {
-    const value = config[name] ?? '';
+  for (const [name, value] of Object.entries(config)) {
+    const type = executorKeys.get(executor)?.get(name)?.type;
     const problem = type === undefined || value === '' ? null : (valueProblems[type]?.(value, name) ?? null);
     if (problem !== null) yield about(name, `executor_config.${name} ${problem}`);
   }
