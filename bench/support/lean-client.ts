@@ -26,8 +26,9 @@ export class LeanClient {
   async ask(question: Ask): Promise<Answer> {
     const free = this.#free.pop();
     assert(free !== undefined, 'there are as many connections as concurrent requests');
-    // A server closes connections that were idle while other servers were measured.
-    const connection = free.isClosed ? new Connection(this.#url) : free;
+    const isUsable = free.isUsable;
+    if (!isUsable) free.close();
+    const connection = isUsable ? free : new Connection(this.#url);
     const { status, ...answer } = await connection.send(question);
     this.#free.push(connection);
     if (status === question.status) return answer;
@@ -39,10 +40,17 @@ interface Received extends Answer {
   readonly status: number;
 }
 
+/**
+ * Servers close a connection that is idle for five seconds or longer, for example while others are measured. This process
+ * doesn't notice that while a baseline blocks its thread.
+ */
+const MAX_IDLE_MS = 4_000;
+
 /** Sends one request at a time. */
 class Connection {
   readonly #socket: Socket;
   readonly #host: string;
+  #usedAtMs = performance.now();
   #received: Buffer = Buffer.alloc(0);
   #answered: ((answer: Received) => void) | null = null;
   #failed: (error: Error) => void = () => undefined;
@@ -55,8 +63,8 @@ class Connection {
     this.#socket.on('close', () => this.#failed(new Error(`${host} has closed the connection`)));
   }
 
-  get isClosed(): boolean {
-    return this.#socket.destroyed;
+  get isUsable(): boolean {
+    return !this.#socket.destroyed && performance.now() - this.#usedAtMs < MAX_IDLE_MS;
   }
 
   send({ method, path, body, key }: Ask): Promise<Received> {
@@ -75,6 +83,7 @@ class Connection {
     const answer = parseAnswer(this.#received);
     if (answer === null) return;
     this.#received = Buffer.alloc(0);
+    this.#usedAtMs = performance.now();
     const answered = this.#answered;
     this.#answered = null;
     answered?.(answer);
