@@ -11,7 +11,7 @@ import { eachAtOnce } from './each-at-once.ts';
 
 const limits = {
   /** A batch would save so few round trips that plain requests are better: proxies and logs show what they change. */
-  groupsWithoutBatch: 4,
+  groupsWithoutBatch: 5,
   /** The next group may be as large again, and the request still passes the usual limit of proxies, 1 MiB. */
   batchCharacters: 400_000,
 } as const;
