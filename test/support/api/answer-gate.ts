@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 
 /**
  * A proxy for a server. It forwards all requests, but only the first `maxResponses` responses to saves of jobs.
- * Clients never receive the others.
+ * Clients never receive the others. It refuses batches, so that each job has its own response.
  */
 export class AnswerGate {
   #forwarded = 0;
@@ -35,6 +35,10 @@ export class AnswerGate {
 
   #pass(request: http.IncomingMessage, response: http.ServerResponse): void {
     const { method, url, headers } = request;
+    if (url === '/v1/job-batches') {
+      request.resume().on('end', () => response.writeHead(404).end());
+      return;
+    }
     const onward = http.request({
       host: '127.0.0.1',
       port: this.#port,

@@ -91,6 +91,30 @@ it('apply sends plain requests to a server without batches', async () => {
   expect([api.writes().length, api.names().length]).toEqual([9, 8]);
 });
 
+it('the server begins no further group when the client has gone', async () => {
+  const abortListeners: (() => void)[] = [];
+  api.intercept = (exchange) => {
+    if (api.requests.at(-1) !== BATCH) return false;
+    const begin = exchange.stream;
+    exchange.onAborted = (listener) => void abortListeners.push(listener);
+    exchange.stream = (head) => {
+      const stream = begin(head);
+      const write = (chunk: Uint8Array): void => {
+        stream.write(chunk);
+        for (const listener of abortListeners) listener();
+        stream.cut();
+      };
+      return { ...stream, write };
+    };
+    return false;
+  };
+  expect(await apply(chainOf(8))).toMatchObject({
+    exitCode: 4,
+    error: expect.stringContaining('of 8 changes were made. Repeat the command'),
+  });
+  expect(api.names()).toEqual(['link-0']);
+});
+
 const sendBatch = (groups: readonly (readonly object[])[], token = '') =>
   fetch(`${api.url}/v1/job-batches`, {
     method: 'POST',
