@@ -5,7 +5,7 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { hasDueTimes, hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import { inboundRemarks } from '../../inbound/job-warnings.ts';
-import { selectorOf } from '../../nodes/node-selector.ts';
+import { type NodeSelector, selectorOf } from '../../nodes/node-selector.ts';
 import { spellingHints } from '../../nodes/tag-spellings.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
@@ -55,8 +55,12 @@ export const jobWarnings = (job: JobDefinition, context: WarningContext): readon
   locateWarnings(job, context).map(({ text }) => text);
 
 /** Returns the warnings and notes about a job that may be saved. */
-export const locateWarnings = (job: JobDefinition, context: WarningContext): readonly Remark[] => [
-  ...findRefusals(job, context).flatMap(({ field, text, isAcceptedByDkron }) =>
+export const locateWarnings = (
+  job: JobDefinition,
+  context: WarningContext,
+  refusals = findRefusals(job, context),
+): readonly Remark[] => [
+  ...refusals.flatMap(({ field, text, isAcceptedByDkron }) =>
     remarks(isAcceptedByDkron ? 'acceptedMistake' : 'storedMistake', field, text),
   ),
   ...placeholderRemarks(job, context.hasVariable),
@@ -183,9 +187,8 @@ function* nodeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
       'tags select no nodes, because a job with placement: parent runs wherever its parent ran',
     );
   if (nodes === null || job.heartbeat !== null || job.placement === 'parent') return;
-  const tags = neededTags(job);
-  const selector = selectorOf(tags);
-  yield* unmatchedRemarks(tags, nodes, context.allNodes ?? nodes);
+  const selector = selectorOf(neededTags(job));
+  yield* unmatchedRemarks(selector, nodes, context.allNodes ?? nodes);
   yield* remarks('leftOutAgents', 'tags', leftOutNote(findLeftOutAgents(selector, nodes)));
   if (selector.hasWords) {
     yield* remarks('unknownTagValue', 'tags', unknownValueNotes(selector, nodes));
@@ -199,11 +202,10 @@ function* nodeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
 
 /** `--strict` judges the files, so a host that is only down gives no warning. */
 function* unmatchedRemarks(
-  tags: StringMap | null,
+  wanted: NodeSelector,
   running: readonly StringMap[],
   all: readonly StringMap[],
 ): Generator<Remark> {
-  const wanted = selectorOf(tags);
   if (wanted.count <= 0) return;
   const problem = kubernetesProblem(wanted, all);
   yield* remarks('noNode', 'tags', problem);
@@ -225,14 +227,13 @@ function leftOutNote(names: readonly string[]): string | null {
   return `the job doesn't run on ${names.slice(0, NAMED_AGENTS).join(', ')}${more}, because built-in tags such as dc don't select outbound agents. To include them, use a tag of your own, such as kind=db`;
 }
 
-function* retiredUrlNotes({ notify, processors, executorConfig }: JobDefinition): Generator<Remark> {
-  const settings = {
-    notify: notify?.to ?? [],
-    processors: Object.values(processors ?? {}).flatMap((config) => Object.values(config ?? {})),
-    executor_config: Object.values(executorConfig ?? {}),
-  };
-  for (const [field, values] of Object.entries(settings))
-    yield* remarks('retiredUrl', field, describeRetiredUrl(values));
+function retiredUrlNotes({ notify, processors, executorConfig }: JobDefinition): readonly Remark[] {
+  const ofProcessors = Object.values(processors ?? {}).flatMap((config) => Object.values(config ?? {}));
+  return [
+    ...remarks('retiredUrl', 'notify', describeRetiredUrl(notify?.to ?? [])),
+    ...remarks('retiredUrl', 'processors', describeRetiredUrl(ofProcessors)),
+    ...remarks('retiredUrl', 'executor_config', describeRetiredUrl(Object.values(executorConfig ?? {}))),
+  ];
 }
 
 function missingSecretWarnings(job: JobDefinition, { hasSecret }: WarningContext): readonly Remark[] {
