@@ -23,8 +23,7 @@ import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/jo
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { DeletedJob, JobChange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { anchorOfDeleted } from '../../../src/state/runs/unrepeated/deleted-work.ts';
-import { anchorAfterUndo } from '../../../src/state/schedules/anchors.ts';
+import { anchorAfterUndo, anchorOfDeleted } from '../../../src/state/schedules/anchors.ts';
 import type { Caller } from '../access/authentication.ts';
 import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { timeOf } from '../server/answers.ts';

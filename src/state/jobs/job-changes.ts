@@ -133,6 +133,8 @@ export class JobChangeLedger {
   readonly #possiblyFinal = new Map<string, JobName>();
   /** The last versions of deleted jobs. Keys are change numbers. */
   readonly #deleted: OverlayTable<DeletedJobRecord>;
+  /** The key that was last added to `#deleted`. Its record may be gone. */
+  #latestKey: string | null = null;
 
   constructor(overlay: Overlay) {
     this.#overlay = overlay;
@@ -243,6 +245,8 @@ export class JobChangeLedger {
   }
 
   canUndoDeletion(jobId: string): boolean {
+    // This is asked for the instances of each deleted job, whose record a scan would reach last.
+    if (this.#latestKey !== null && this.#deleted.get(this.#latestKey)?.id === jobId) return true;
     let isFound = false;
     this.#deleted.visit('', (_, { id }) => {
       isFound = id === jobId;
@@ -344,6 +348,7 @@ export class JobChangeLedger {
   #keepDeleted(key: string, record: DeletedJobRecord): void {
     if (record.former.length > limits.jobChangeCharacters) return;
     this.#deleted.put(key, record);
+    this.#latestKey = key;
     const { surplus, left } = this.#findSurplus(this.#sizeWith(record.former));
     this.#possiblyFinal.delete(record.id);
     for (const oldest of surplus) {

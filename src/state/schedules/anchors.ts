@@ -1,9 +1,11 @@
-import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import { isActive } from '../jobs/job-schedule.ts';
 import type { JobDefinition, JobRecord } from '../jobs/records.ts';
 import { isUpgradingFrom013, type RuleSource } from '../machine/command-levels.ts';
+import type { TableReader } from '../machine/overlay.ts';
+import { deletedWorkOf } from '../runs/unrepeated/saved-records.ts';
 
 /** A shorter delay doesn't justify an interval that begins at another time than people expect. */
 const NOTICEABLE_DELAY_MS = 3_600_000;
@@ -47,4 +49,14 @@ export function anchorAfterUndo(
   // The run for whose end the job was waiting may have ended without it.
   const isKnown = formerMs !== undefined && formerMs !== openAnchorMs;
   return isKnown && intervalMsOf(job) !== null ? formerMs : nowMs;
+}
+
+/** Returns the time from which a deleted job has counted its intervals. */
+export function anchorOfDeleted(reads: Pick<TableReader, 'scan'>, name: JobName, jobId: string): WallMs | undefined {
+  let anchorMs: WallMs | undefined;
+  reads.scan('deletedWork', deletedWorkOf(name, jobId), (_, { deleted }) => {
+    anchorMs = deleted?.anchorMs;
+    return deleted === undefined;
+  });
+  return anchorMs;
 }

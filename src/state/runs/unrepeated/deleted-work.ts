@@ -14,7 +14,6 @@ import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { TableReader } from '../../machine/overlay.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isRepair, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { planDoneAfterDeletion } from '../planned/plan-events.ts';
@@ -23,15 +22,13 @@ import type { Run, RunPurpose } from '../records.ts';
 import { decisionAfterEdit } from '../verdict/decisions.ts';
 import { findUnrepeatedFor } from './long-lists.ts';
 import type { UnrepeatedRun } from './records.ts';
-import type { BackedUpWork } from './saved-records.ts';
+import { type BackedUpWork, deletedWorkOf } from './saved-records.ts';
 import { awaitedPings, restoreWork, saveHeldRuns, saveRows, saveWork } from './saved-work.ts';
 import { isPlannedWork, takeUndoneOfDeleted } from './undone-plans.ts';
 import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
 import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
 
 /* What a deleted job owes stays with its deliveries for as long as the deletion can be undone. */
-
-const prefixOf = (name: JobName, jobId: string): string => `${name}\0${jobId}\0`;
 
 export const jobIdIn = (key: string): string => key.split('\0')[1] ?? '';
 
@@ -57,7 +54,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   pieces.push(...saveRows(runs.reads, job.name));
   if (!job.ephemeral) pieces.push(pieceForUndo(ledger, job), ...saveHeldRuns(runs.reads, job));
   for (const [at, piece] of pieces.entries())
-    overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
+    overlay.table('deletedWork').put(deletedWorkOf(job.name, jobId) + timeKey(at), piece);
   const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];
   const results = owed.flatMap(({ follows = [] }) => follows);
   for (const parent of results.length === 0 ? [] : parentsOf(job))
@@ -70,7 +67,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
 export function keepRowsOfDeleted(ledger: Ledger, job: JobName, nodes: readonly NodeName[]): void {
   const piece = { job, isFirst: false, runs: [], cycles: [], ...ledger.nodeRows.takeForDeletion(job, nodes) };
   // This key follows the numbered ones.
-  ledger.overlay.table('deletedWork').put(`${prefixOf(job, ledger.idOf(job))}rows ${nodes[0]}`, piece);
+  ledger.overlay.table('deletedWork').put(`${deletedWorkOf(job, ledger.idOf(job))}rows ${nodes[0]}`, piece);
 }
 
 function pieceForUndo({ runs, nowMs }: Ledger, job: JobRecord): BackedUpWork {
@@ -90,16 +87,6 @@ function pieceForUndo({ runs, nowMs }: Ledger, job: JobRecord): BackedUpWork {
     ...brakes,
   };
   return { job: name, isFirst: false, runs: [], cycles: [], pings: awaitedPings(runs.reads, job), deleted };
-}
-
-/** Returns the time from which a deleted job has counted its intervals. */
-export function anchorOfDeleted(reads: Pick<TableReader, 'scan'>, name: JobName, jobId: string): WallMs | undefined {
-  let anchorMs: WallMs | undefined;
-  reads.scan('deletedWork', prefixOf(name, jobId), (_, { deleted }) => {
-    anchorMs = deleted?.anchorMs;
-    return deleted === undefined;
-  });
-  return anchorMs;
 }
 
 /** Called when an attempt has succeeded after the deletion of its job, so that an undo doesn't list it again. */
@@ -153,7 +140,7 @@ function findActiveWork(ledger: Ledger, name: JobName): readonly RunPurpose[] {
 
 export function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {
   const found = new Map<string, BackedUpWork>();
-  overlay.table('deletedWork').visit(prefixOf(name, jobId), (key, piece) => found.set(key, piece).size > 0);
+  overlay.table('deletedWork').visit(deletedWorkOf(name, jobId), (key, piece) => found.set(key, piece).size > 0);
   for (const key of found.keys()) overlay.table('deletedWork').delete(key);
   const pieces = [...found.values()];
   if (pieces.length > 0)

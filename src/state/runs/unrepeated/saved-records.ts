@@ -68,3 +68,6 @@ export type BackedUpWork = Static<typeof backedUpWork>;
 
 /** `next`: the key in `deletedWork` at which the next command continues. */
 export const finalDeletion = record({ jobId: text(), name: text<JobName>(), next: text() });
+
+/** The keys of a job's pieces in the table `deletedWork` begin with this text. */
+export const deletedWorkOf = (name: JobName, jobId: string): string => `${name}\0${jobId}\0`;

@@ -96,14 +96,15 @@ describe('the history of a job', () => {
     ]);
   });
 
-  it('a deleted job can be restored with its counters, but without its earlier changes', () => {
+  it('a deleted job can be restored with its counters and its earlier changes', () => {
     const api = harness();
     set(api, { name: 'gone', owner: 'Ann', error_count: 3 });
     set(api, { name: 'gone', owner: 'Bob' });
+    const changes = read(api, '/v1/jobs/gone/changes');
     const change = header(api.send('DELETE', '/v1/jobs/gone'), 'Carillon-Change');
     expect(read(api, '/v1/jobs/gone/changes')).toEqual([expect.objectContaining({ id: change, type: 'deleted' })]);
     expect(read(api, `/v1/jobs/gone/changes/${change}/undo`, 'POST')).toMatchObject({ owner: 'Bob', error_count: 3 });
-    expect(read(api, '/v1/jobs/gone/changes')).toEqual([expect.objectContaining({ type: 'created' })]);
+    expect(read(api, '/v1/jobs/gone/changes')).toEqual(changes);
   });
 
   it('a deleted job that is restored keeps its permanent ID and the results of its runs', () => {
