@@ -44,7 +44,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon status JOB' lists the latest attempts"],
   ['run_not_found', "'carillon runs JOB' lists the runs"],
   ['route_not_found', 'check the name and --api'],
-  ['token_unknown', "'carillon logout' forgets a saved token"],
+  ['token_unknown', "if you have saved this token, first forget it with 'carillon logout'"],
   ['job_disabled', "use 'carillon jobs enable JOB'"],
   ['has_dependents', "'carillon jobs get JOB' names the dependent jobs"],
 ]);
