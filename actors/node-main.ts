@@ -106,8 +106,8 @@ async function namesOfRunning({ httpAddress, httpTls, dataDirectory }: AgentConf
       headers: { 'x-dkron-token': token },
       signal: AbortSignal.timeout(ASK_MS),
     });
-    const executions: unknown = await answer.json();
-    const jobs = Array.isArray(executions) ? executions.map((execution) => String(execution?.job_name)) : [];
+    const attempts: unknown = await answer.json();
+    const jobs = Array.isArray(attempts) ? attempts.map((attempt) => String(attempt?.job_name)) : [];
     const names = [...new Set(jobs)];
     const more = names.length - MAX_LISTED_RUNNING_JOBS;
     return `${names.slice(0, MAX_LISTED_RUNNING_JOBS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;

@@ -66,7 +66,7 @@ import type { ApiCommand } from './protocol.ts';
 import { PreparedOutcomes } from './runs/report/prepared-outcomes.ts';
 import { RunReports } from './runs/report/reports.ts';
 import { ActiveWork } from './runs/running.ts';
-import { ExecutionWaiters, RunWaiters } from './runs/waiting-requests.ts';
+import { AttemptWaiters, RunWaiters } from './runs/waiting-requests.ts';
 import { DueForecast } from './schedules/due-forecast.ts';
 import { JobLoads } from './schedules/job-loads.ts';
 import { SecretKeySharing } from './secrets/secret-key-sharing.ts';
@@ -326,7 +326,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #turnBudget = new TurnBudget();
   readonly #standstill: Standstill;
   readonly #deadline: ReadDeadline;
-  readonly #executionWaits = new ExecutionWaiters();
+  readonly #attemptWaits = new AttemptWaiters();
   readonly #cluster: KnownCluster;
   readonly #memberList = new MemberList();
   readonly #access: TokenRequirement;
@@ -392,7 +392,7 @@ class ApiActor implements Actor<ApiCommand> {
       after: (delayMs, turn) => this.#timers.after(delayMs, turn),
     });
     const leader = new LeaderClient(context, this.#timers, this.#cluster);
-    const waits = { launches: this.#waits, executions: this.#executionWaits };
+    const waits = { launches: this.#waits, executions: this.#attemptWaits };
     this.#writes = new ActorWrites(context, this.#proposer, this.#state, waits, { lanes: this.#lanes });
     this.#requests = new ActorRequests(context, leader, this.#cluster);
     this.#ownToken = new OwnToken(context, config.nodeName, ports.ownToken, {
@@ -409,7 +409,7 @@ class ApiActor implements Actor<ApiCommand> {
       problems: this.#problems,
       outcomes: this.#outcomes,
       launches: this.#waits,
-      executions: this.#executionWaits,
+      executions: this.#attemptWaits,
       follows: this.#outputs.follows,
     });
     this.#events = new EventHub({

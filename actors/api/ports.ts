@@ -26,7 +26,7 @@ import type { ListedJob } from '../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
@@ -282,7 +282,7 @@ type Ends = Pick<JobRecord, 'name' | 'lastSuccess' | 'lastError'>;
 /**
  * Reads the state for the API. If a server's clock was ahead, the last success or failure of a job may be stored with a
  * time in the future. It would then seem to be later than all successes and failures that follow. This reader replaces
- * such a time with the end of a stored execution.
+ * such a time with the end of a stored attempt.
  */
 export class ApiStateReader extends StateReader {
   readonly #nowMs: () => WallMs;
@@ -304,12 +304,12 @@ export class ApiStateReader extends StateReader {
     const aheadMs = this.#nowMs() + scheduleLimits.clockAheadMs;
     const isAhead = (end: Instant | null | undefined): boolean => end != null && wallMsOfInstant(end) > aheadMs;
     if (job === undefined || (!isAhead(job.lastSuccess) && !isAhead(job.lastError))) return job;
-    const latest = this.latestExecutions(job.name, runLimits.executionsPerJob);
+    const latest = this.lastAttemptsOfJob(job.name, runLimits.attemptsPerJob);
     /**
-     * Returns the end of the latest matching execution. If that time is in the future, returns the end of a later
-     * execution instead, because the matching one must have ended before that.
+     * Returns the end of the latest matching attempt. If that time is in the future, returns the end of a later
+     * attempt instead, because the matching one must have ended before that.
      */
-    const endOf = (isWanted: (record: ExecutionRecord) => boolean): Instant | null => {
+    const endOf = (isWanted: (record: AttemptRecord) => boolean): Instant | null => {
       let followed: Instant | null = null;
       for (const record of latest) {
         if (record.state.result === 'running') continue;

@@ -62,13 +62,13 @@ import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
 import { dismissRoutes } from './reruns/dismiss.ts';
 import { markDoneRoutes } from './reruns/mark-done.ts';
-import { unrepeatedRoutes } from './reruns/not-repeated.ts';
+import { notDoneRoutes } from './reruns/not-done.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
 import { failedNodeRoutes } from './reruns/run-failed.ts';
+import { attemptRoutes } from './runs/attempts.ts';
 import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
 import { dayRoutes } from './runs/days.ts';
-import { executionRoutes } from './runs/executions.ts';
 import { laterStepRoutes } from './runs/later-steps.ts';
 import { launchRoutes } from './runs/launches.ts';
 import { nightRoutes } from './runs/nights/routes.ts';
@@ -176,7 +176,7 @@ export const routes: readonly Route[] = [
   ...plannedRunRoutes,
   ...plannedWorkRoutes,
   ...plannedRunListRoutes,
-  ...executionRoutes,
+  ...attemptRoutes,
   ...stopRoutes,
   ...comparisonRoutes,
   ...crontabRoutes,
@@ -189,7 +189,7 @@ export const routes: readonly Route[] = [
   ...takeOverRoutes,
   ...rerunRoutes,
   ...markDoneRoutes,
-  ...unrepeatedRoutes,
+  ...notDoneRoutes,
   ...dismissRoutes,
   ...rehearsalRoutes,
   ...setCheckRoutes,

@@ -1,7 +1,7 @@
 import { assertNever } from '../../src/common/assert.ts';
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   type JobName,
   jobName,
   type LogIndex,
@@ -29,7 +29,7 @@ import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
@@ -37,8 +37,8 @@ import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { withAllowLists } from '../../src/state/nodes/allow-lists.ts';
 import type { AllowList } from '../../src/state/nodes/records.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import { deletedJob, executionStart } from '../../src/state/runs/attempts/execution-start.ts';
-import type { AttachRefusal, BusyExecution, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
+import { attemptStart, deletedJob } from '../../src/state/runs/attempts/attempt-start.ts';
+import type { AttachRefusal, BusyAttempt, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
 import { dispatchedWork } from '../../src/state/runs/attempts/open-attempt.ts';
 import { ParentRuns } from '../../src/state/runs/chains/parent-runs.ts';
 import { placementOf } from '../../src/state/runs/launch/launch-rules.ts';
@@ -60,7 +60,7 @@ import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { DispatcherCore } from './core/dispatcher.ts';
-import type { DueWanted, Effect, OpenExecution } from './core/types.ts';
+import type { DueWanted, Effect, OpenAttempt } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
 import { InboundStarts } from './inbound-starts.ts';
 import { NodeInput } from './node-input.ts';
@@ -72,7 +72,7 @@ import { Receipts } from './receipts.ts';
 import { SecretDelivery } from './secret-delivery.ts';
 import { TakeOver } from './take-over.ts';
 
-const busyOf = (running: Iterable<Readonly<OpenExecution>>): readonly BusyExecution[] =>
+const busyOf = (running: Iterable<Readonly<OpenAttempt>>): readonly BusyAttempt[] =>
   [...running].map(({ start, startedAtNs, latestOutput }) => ({
     id: start.id,
     job: start.job,
@@ -83,7 +83,7 @@ const busyOf = (running: Iterable<Readonly<OpenExecution>>): readonly BusyExecut
     latestOutput,
   }));
 
-/** Creates the message that asks the `processor` actor to handle the output of a finished execution. */
+/** Creates the message that asks the `processor` actor to handle the output of a finished attempt. */
 const createProcessCommand = (
   { start, finished }: Extract<Effect, { type: 'process' }>,
   answerTo: Ref<ProcessorEvent>,
@@ -110,10 +110,10 @@ export interface DispatcherConfig {
   readonly nodeName: NodeName;
   /** The region of this node. Only members of the same region are given work. */
   readonly region: string;
-  /** Time between SIGTERM and SIGKILL when an execution is stopped. */
+  /** Time between SIGTERM and SIGKILL when an attempt is stopped. */
   readonly stopGraceMs: number;
   /**
-   * Maximum number of output bytes that are stored for an execution. Its node may retain more of the output for
+   * Maximum number of output bytes that are stored for an attempt. Its node may retain more of the output for
    * processors. Default: `outputLimits.outputBytes`.
    */
   readonly outputLimitBytes?: number;
@@ -158,7 +158,7 @@ const ACKNOWLEDGE_ENDS_MS = 250;
  * Kubernetes Jobs and containers have the name of the job. Another node only finds them if this name is the same, so a
  * run of a renamed job keeps the earlier name.
  */
-function withFirstName(start: ExecutionStart): ExecutionStart {
+function withFirstName(start: AttemptStart): AttemptStart {
   // Nodes don't know instances. For them, the job runs there like any other.
   if (isInstanceName(start.job)) return { ...start, job: jobOfInstance(start.job) };
   if (start.startedAs === undefined) return start;
@@ -228,7 +228,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
     this.#input = new NodeInput(context);
     const { outputLimitBytes = outputLimits.outputBytes } = config;
-    const isFollowed = (id: ExecutionId): boolean => this.#watch.isFollowed(id);
+    const isFollowed = (id: AttemptId): boolean => this.#watch.isFollowed(id);
     this.#core = new DispatcherCore(
       context.random,
       outputLimitBytes,
@@ -324,7 +324,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'workerReport':
         this.#core.reported(now, this.#receipts.checkedReport(message), out);
         this.#takeOver?.reported(message.node);
-        // Start messages are sent first: the executor must know an execution before its output can be requested.
+        // Start messages are sent first: the executor must know an attempt before its output can be requested.
         this.#perform(out.splice(0));
         this.#watch.nodeReported(message.node);
         break;
@@ -338,7 +338,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#core.startAcknowledged(this.#now(), message.id, message.startedAtNs);
         break;
       case 'startRefused':
-        // The dispatcher doesn't react: the node's next report will show that the execution hasn't started.
+        // The dispatcher doesn't react: the node's next report will show that the attempt hasn't started.
         this.#context.count('starts_refused_total');
         break;
       case 'outputChunk':
@@ -431,25 +431,25 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#followLeadership(out);
   }
 
-  /** Reads the open executions and waiting work from the state. Later changes arrive as events. */
+  /** Reads the open attempts and waiting work from the state. Later changes arrive as events. */
   #begin(term: Term, out: Effect[]): void {
-    const open: ExecutionStart[] = [];
+    const open: AttemptStart[] = [];
     let damaged: JobName | null = null;
-    this.#reader.eachOpenExecution((record) => {
+    this.#reader.eachOpenAttempt((record) => {
       if (record.state.type === 'awaited') return true;
-      // This leader may send the start message of an open execution again. So the stored job is checked for damage, as
+      // This leader may send the start message of an open attempt again. So the stored job is checked for damage, as
       // before each run.
       if (!isJobIntact(this.#store, record.job)) damaged = record.job;
       else {
         const job = this.#reader.job(record.job);
         const pool = job === undefined || job.pool === null ? undefined : this.#reader.get('pools', job.pool);
         open.push(
-          executionStart(
+          attemptStart(
             job ?? deletedJob,
             record,
             pool ?? null,
             {
-              execution: (name, stamp, node) => this.#reader.execution(name, executionId(stamp, node)),
+              execution: (name, stamp, node) => this.#reader.execution(name, attemptIdOf(stamp, node)),
               get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
             },
             this.#reader,
@@ -544,7 +544,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#proposer.propose(
           effect.command,
           (outcome) => this.#step((now, out) => this.#core.proposalEnded(now, effect.proposal, outcome, out)),
-          // A client that follows all output needs the start of an execution before its first line.
+          // A client that follows all output needs the start of an attempt before its first line.
           { requester: effect.origin, canWait: effect.canWait === true && !this.#watch.isAllFollowed },
         );
         return;
@@ -646,24 +646,24 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const withOrigin = given.planKey === undefined ? this.#withPlanKey(this.#withParents(given)) : given;
     const start = this.#gate.admit(this.#inbound.complete(this.#withValues(withOrigin)));
     this.#context.send(this.#executor(node), { ...command, start, ...this.#receipts.forStamp(node, start.stamp) });
-    this.#watch.executionSent(start.id);
+    this.#watch.attemptSent(start.id);
   }
 
-  #withPlanKey(start: ExecutionStart): ExecutionStart {
+  #withPlanKey(start: AttemptStart): AttemptStart {
     const run = start.cause === 'manual' ? this.#reader.get('runs', keyOfRun(start.job, start.runStamp)) : undefined;
     const planKey = run && planKeyOf(run);
     return planKey === undefined ? start : { ...start, planKey };
   }
 
-  #withParents(start: ExecutionStart): ExecutionStart {
+  #withParents(start: AttemptStart): AttemptStart {
     const parents = start.cause !== 'schedule' ? this.#parentRuns.of(start) : [];
     return parents.length === 0
       ? start
       : { ...start, parents: parents.map((one) => ({ ...one, job: jobOfInstance(jobName(one.job)) })) };
   }
 
-  /** Adds the values for all placeholders. If one of them is missing, the node fails the execution with the reason. */
-  #withValues(given: ExecutionStart): ExecutionStart {
+  /** Adds the values for all placeholders. If one of them is missing, the node fails the attempt with the reason. */
+  #withValues(given: AttemptStart): AttemptStart {
     const lookUp = (name: string) => (isJobName(name) ? this.#reader.get('variables', name) : undefined);
     const { start, problem } = resolvePlaceholders(given, {
       variable: (name) => lookUp(name)?.value,

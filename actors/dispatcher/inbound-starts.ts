@@ -1,15 +1,15 @@
 import { describeInvalidKey } from '../../src/common/signing-keys.ts';
 import { resultToken } from '../../src/security/result-tokens.ts';
 import { readSigningKeys } from '../../src/security/standard-webhooks.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import { signingSecretOf } from '../../src/state/secrets/stored-secrets.ts';
 
-const failed = (start: ExecutionStart, problem: string): ExecutionStart => ({
+const failed = (start: AttemptStart, problem: string): AttemptStart => ({
   ...start,
   secrets: { values: {}, problem },
 });
 
-/** Adds what a node needs to sign a call, or to run a command for a webhook. If it can't, the execution fails with the reason. */
+/** Adds what a node needs to sign a call, or to run a command for a webhook. If it can't, the attempt fails with the reason. */
 export class InboundStarts {
   #baseUrl: string;
   readonly #findBody: (delivery: string) => Uint8Array | undefined;
@@ -25,7 +25,7 @@ export class InboundStarts {
   }
 
   /** `start` must already contain its secrets. */
-  complete(start: ExecutionStart): ExecutionStart {
+  complete(start: AttemptStart): AttemptStart {
     if (start.secrets?.problem) return start;
     const secret = signingSecretOf(start);
     if (secret !== null) return this.#withSigning(start, secret);
@@ -36,7 +36,7 @@ export class InboundStarts {
       : { ...start, webhookBody };
   }
 
-  #withSigning(start: ExecutionStart, secret: string): ExecutionStart {
+  #withSigning(start: AttemptStart, secret: string): AttemptStart {
     const keys = readSigningKeys(start.secrets?.values[secret] ?? '');
     const [first] = keys ?? [];
     if (keys === null || first === undefined) return failed(start, describeInvalidKey(secret));

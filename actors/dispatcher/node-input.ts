@@ -2,7 +2,7 @@ import type { NodeName } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import type { RelayCommand } from '../transport/relay/protocol.ts';
-import { limits } from './core/open-executions.ts';
+import { limits } from './core/open-attempts.ts';
 
 /**
  * Waits until the messages that nodes have delivered have reached the dispatcher. The requests take the same way as these

@@ -1,7 +1,7 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import type { NodeName } from '../../src/common/units.ts';
 import { jobOfInstance } from '../../src/state/jobs/instances/names.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import {
   accepts,
   allowCommand,
@@ -30,27 +30,27 @@ export class OperatorGate {
   }
 
   /** A start that is refused reaches its node without secrets, and with the reason for which the node lets it fail. */
-  admit(start: ExecutionStart): ExecutionStart {
+  admit(start: AttemptStart): AttemptStart {
     if (start.demand === undefined) return start;
     const problem = this.#refusalOf(start.node, start.demand, start) ?? this.#refusalOfProcessors(start);
     return problem === null ? start : { ...start, secrets: { values: {}, problem } };
   }
 
   /** The leader may have changed since the attempt was admitted. */
-  withAllowedProcessors(start: ExecutionStart): ExecutionStart {
+  withAllowedProcessors(start: AttemptStart): AttemptStart {
     if (this.#refusalOfProcessors(start) === null) return start;
     const allowed = Object.entries(start.processors ?? {}).filter(([name]) => !usesServersDisk(name));
     return { ...start, processors: Object.fromEntries(allowed) };
   }
 
-  #refusalOfProcessors(start: ExecutionStart): string | null {
+  #refusalOfProcessors(start: AttemptStart): string | null {
     const processor =
       start.savedByOperator === true ? Object.keys(start.processors ?? {}).find(usesServersDisk) : undefined;
     const refusal = processor && this.#refusalOf(this.#nodeName, demandOf('program', start.job), start);
     return refusal ? `the processor ${processor} runs on the leader, and ${refusal}` : null;
   }
 
-  #refusalOf(node: NodeName, demand: string, { job }: ExecutionStart): string | null {
+  #refusalOf(node: NodeName, demand: string, { job }: AttemptStart): string | null {
     this.#tags ??= new Map(this.#members.map(({ name, tags }) => [name, tags]));
     const own = this.#tags.get(node);
     if (own === undefined) return `the node ${node} is no member of the cluster`;

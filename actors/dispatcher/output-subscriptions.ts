@@ -1,6 +1,6 @@
-import type { ExecutionId, NodeName } from '../../src/common/units.ts';
+import type { AttemptId, NodeName } from '../../src/common/units.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import type { OutputPart } from '../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { DispatcherCommand, OutputEvent, OutputSubscription } from './protocol.ts';
@@ -10,19 +10,19 @@ type Watcher = Ref<OutputEvent>;
 interface SubscriptionPorts {
   readonly context: Context<DispatcherCommand>;
   readonly executor: (node: NodeName) => Ref<ExecutorCommand>;
-  /** Returns the data of an open execution, such as its job and its node. Undefined if the execution isn't open. */
-  readonly open: (id: ExecutionId) => ExecutionStart | undefined;
+  /** Returns the data of an open attempt, such as its job and its node. Undefined if the attempt isn't open. */
+  readonly open: (id: AttemptId) => AttemptStart | undefined;
 }
 
 const keyOf = ({ node, actor }: Watcher): string => `${node ?? ''}/${actor}`;
 
 /**
- * Forwards the output of running executions to subscribers. Nodes send new output in pieces, up to the size that they
- * store. If an execution has a subscriber, its node sends the output so far, all new output, and the rest at the end.
+ * Forwards the output of running attempts to subscribers. Nodes send new output in pieces, up to the size that they
+ * store. If an attempt has a subscriber, its node sends the output so far, all new output, and the rest at the end.
  */
 export class OutputSubscriptions {
   readonly #outside: SubscriptionPorts;
-  readonly #followed = new Map<ExecutionId, Map<string, Watcher>>();
+  readonly #followed = new Map<AttemptId, Map<string, Watcher>>();
   readonly #ofAll = new Map<string, Watcher>();
   /** Nodes that have reported to this dispatcher. */
   readonly #nodes = new Set<NodeName>();
@@ -52,7 +52,7 @@ export class OutputSubscriptions {
     return this.#ofAll.size > 0;
   }
 
-  isFollowed(id: ExecutionId): boolean {
+  isFollowed(id: AttemptId): boolean {
     return this.isAllFollowed || this.#followed.has(id);
   }
 
@@ -86,10 +86,10 @@ export class OutputSubscriptions {
   }
 
   /**
-   * Called when a node was told to start an execution. If clients have already subscribed to its output, the node is
+   * Called when a node was told to start an attempt. If clients have already subscribed to its output, the node is
    * now asked to send it.
    */
-  executionSent(id: ExecutionId): void {
+  attemptSent(id: AttemptId): void {
     if (this.#followed.has(id)) this.#follow(id);
   }
 
@@ -103,12 +103,12 @@ export class OutputSubscriptions {
     for (const watcher of watchers.values()) this.#outside.context.send(watcher, event);
   }
 
-  #follow(id: ExecutionId): void {
+  #follow(id: AttemptId): void {
     const node = this.#outside.open(id)?.node;
     if (node !== undefined) this.#outside.context.send(this.#outside.executor(node), { type: 'watchOutput', id });
   }
 
-  #unfollow(id: ExecutionId): void {
+  #unfollow(id: AttemptId): void {
     this.#followed.delete(id);
     const node = this.#outside.open(id)?.node;
     if (node !== undefined) this.#outside.context.send(this.#outside.executor(node), { type: 'unwatchOutput', id });

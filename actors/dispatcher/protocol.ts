@@ -1,12 +1,7 @@
-import type { ExecutionId, JobName, NodeName } from '../../src/common/units.ts';
+import type { AttemptId, JobName, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import type {
-  BusyExecution,
-  ManualRun,
-  OutputPart,
-  RefusingNode,
-} from '../../src/state/runs/attempts/node-messages.ts';
+import type { BusyAttempt, ManualRun, OutputPart, RefusingNode } from '../../src/state/runs/attempts/node-messages.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
 import type { JobsWithDuePlans } from '../../src/state/runs/planned/due-plans.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
@@ -31,7 +26,7 @@ export type DispatcherCommand =
   | ({ readonly type: 'runByHand'; readonly origin: Origin } & ManualRun)
   /** This cluster was restored from a backup of the cluster `clusterId`, and takes over its agents. */
   | ({ readonly type: 'takeOver'; readonly clusterId: string } & Replies<TakeOverReport>)
-  | ({ readonly type: 'listBusy' } & Replies<readonly BusyExecution[]>)
+  | ({ readonly type: 'listBusy' } & Replies<readonly BusyAttempt[]>)
   | ({ readonly type: 'listRefusing' } & Replies<readonly RefusingNode[]>)
   /** The configuration was reloaded. */
   | { readonly type: 'useResultsUrl'; readonly url: string }
@@ -46,14 +41,14 @@ export type DispatcherCommand =
   | ProcessorEvent;
 
 /**
- * Subscriptions to the output of running executions. They end when they are cancelled, or when the subscriber or the
+ * Subscriptions to the output of running attempts. They end when they are cancelled, or when the subscriber or the
  * dispatcher restarts.
  */
 export type OutputSubscription =
-  /** Subscribes to one execution. The subscriber receives the output so far, and then all new output. */
-  | { readonly type: 'followOutput'; readonly id: ExecutionId; readonly watcher: Ref<OutputEvent> }
-  | { readonly type: 'unfollowOutput'; readonly id: ExecutionId; readonly watcher: Ref<OutputEvent> }
-  /** Subscribes to the new output of all executions. If `isWanted` is false, ends this subscription. */
+  /** Subscribes to one attempt. The subscriber receives the output so far, and then all new output. */
+  | { readonly type: 'followOutput'; readonly id: AttemptId; readonly watcher: Ref<OutputEvent> }
+  | { readonly type: 'unfollowOutput'; readonly id: AttemptId; readonly watcher: Ref<OutputEvent> }
+  /** Subscribes to the new output of all attempts. If `isWanted` is false, ends this subscription. */
   | { readonly type: 'followAllOutput'; readonly isWanted: boolean; readonly watcher: Ref<OutputEvent> };
 
 export type OutputEvent = Omit<OutputPart, 'type'> & {

@@ -8,7 +8,7 @@ const ANSWER_MS = 1_000;
 
 /**
  * Checks whether this node still leads after its process was suspended. In the meantime, another node may have become
- * leader and may have recorded executions of this one as lost. So start messages and lease grants are held back until a
+ * leader and may have recorded attempts of this one as lost. So start messages and lease grants are held back until a
  * majority of the servers confirms this leader.
  */
 export class QuorumCheck {

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { type ExecutionId, type NodeName, nodeOf, type Stamp, stamp, type Term } from '../../src/common/units.ts';
+import { type AttemptId, type NodeName, nodeOf, type Stamp, stamp, type Term } from '../../src/common/units.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -21,7 +21,7 @@ export class Receipts {
   readonly #keys = new Map<string, string>();
   #isOutbound: ReadonlyMap<NodeName, boolean> = new Map();
   /** The leader also acknowledges IDs that only the agent has named, so it signs the latest end in the state instead. */
-  readonly #ends = new Map<NodeName, ExecutionId>();
+  readonly #ends = new Map<NodeName, AttemptId>();
 
   constructor(state: Pick<StateReader, 'get' | 'list' | 'refresh'>, secretKeys: SecretKeys) {
     this.#state = state;
@@ -35,7 +35,7 @@ export class Receipts {
 
   changed(changes: readonly Change[]): void {
     for (const change of changes)
-      if (change.type === 'executionEnded' || change.type === 'executionDetached') {
+      if (change.type === 'attemptEnded' || change.type === 'attemptDetached') {
         const node = nodeOf(change.id);
         if (this.#isOutbound.get(node) === true) this.#ends.set(node, change.id);
       }
@@ -73,7 +73,7 @@ export class Receipts {
 
   #provenState(claim: WorkerReport | RefusedAttach): SeenState {
     const lastStamp = stamp(BigInt(this.#proven(claim, 'stamp') ?? 0));
-    return { lastStamp, lastEnded: this.#proven(claim, 'end') as ExecutionId | null };
+    return { lastStamp, lastEnded: this.#proven(claim, 'end') as AttemptId | null };
   }
 
   #proven({ node, seen }: WorkerReport | RefusedAttach, kind: Receipt['kind']): string | null {
@@ -87,7 +87,7 @@ export class Receipts {
   #issue(
     node: NodeName,
     kind: Receipt['kind'],
-    fact: Term | Stamp | ExecutionId | undefined,
+    fact: Term | Stamp | AttemptId | undefined,
   ): { readonly receipt?: Receipt } {
     if (fact === undefined || this.#keys.size === 0 || this.#isOutbound.get(node) !== true) return {};
     const value = String(fact);

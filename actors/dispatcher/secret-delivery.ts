@@ -1,7 +1,7 @@
 import type { NodeName } from '../../src/common/units.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
-import type { ExecutionStart, StartSecrets } from '../../src/state/machine/changes.ts';
+import type { AttemptStart, StartSecrets } from '../../src/state/machine/changes.ts';
 import { outboundTag } from '../../src/state/nodes/targets.ts';
 import type { SecretRecord } from '../../src/state/secrets/records.ts';
 import { findReferencedSecrets } from '../../src/state/secrets/stored-secrets.ts';
@@ -13,8 +13,8 @@ interface DeliveryOptions {
 }
 
 /**
- * Adds the values of secrets to the message that starts an execution. If a secret can't be sent or decrypted, adds the
- * reason instead, which becomes the error of the execution.
+ * Adds the values of secrets to the message that starts an attempt. If a secret can't be sent or decrypted, adds the
+ * reason instead, which becomes the error of the attempt.
  */
 export class SecretDelivery {
   readonly #options: DeliveryOptions;
@@ -38,13 +38,13 @@ export class SecretDelivery {
     this.#safe = new Set(members.filter(isSafe).map(({ name }) => name));
   }
 
-  attachSecrets(start: ExecutionStart): ExecutionStart {
+  attachSecrets(start: AttemptStart): AttemptStart {
     const names = findReferencedSecrets(start);
     if (names.length === 0) return start;
     return { ...start, secrets: this.#secretsFor(start, names) };
   }
 
-  #secretsFor({ node }: ExecutionStart, names: readonly string[]): StartSecrets {
+  #secretsFor({ node }: AttemptStart, names: readonly string[]): StartSecrets {
     const failed = (problem: string): StartSecrets => ({ values: {}, problem });
     const { nodeName, sealsLinks = false } = this.#options;
     if (!sealsLinks && node !== nodeName && !this.#safe.has(node)) {

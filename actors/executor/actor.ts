@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
 import {
+  type AttemptId,
   type Epoch,
-  type ExecutionId,
   monoMs,
   type NodeName,
   type Now,
@@ -22,9 +22,9 @@ import {
 } from '../../src/runtime/types.ts';
 import { settingsOfStart } from '../../src/state/conversion/previous-settings.ts';
 import { hasStrictPlaceholders } from '../../src/state/jobs/definition/placeholder-modes.ts';
-import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
+import type { AttemptEvents, AttemptHandle, AttemptRequest, Executor } from '../../src/state/jobs/executors.ts';
 import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } from '../../src/state/jobs/params.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
@@ -36,9 +36,9 @@ import type { MembershipCommand } from '../membership/protocol.ts';
 import type { UplinkCommand } from '../transport/protocol.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
 import { asciiParts } from './core/output-mask.ts';
-import { needsLease } from './core/tracked-executions.ts';
+import { needsLease } from './core/tracked-attempts.ts';
 import type {
-  AdoptedExecution,
+  AdoptedAttempt,
   JournalContents,
   JournalEntry,
   JournalWrite,
@@ -106,7 +106,7 @@ const refusalTexts: Readonly<Record<LoggedRefusal, string>> = {
 
 /**
  * The actor around `Worker`. It passes messages and executor events to the worker as inputs, and carries out what the
- * worker decides: journal writes, starting and stopping of executions, and messages to the dispatcher. Messages that
+ * worker decides: journal writes, starting and stopping of attempts, and messages to the dispatcher. Messages that
  * arrive during the startup are queued.
  */
 class ExecutorActor implements Actor<ExecutorCommand> {
@@ -121,7 +121,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
    * The refusals that were already logged, each identified by the leader's cluster and the reason. See `#logRefusal`.
    */
   readonly #refusals = new Set<string>();
-  readonly #handles = new Map<ExecutionId, ExecutionHandle>();
+  readonly #handles = new Map<AttemptId, AttemptHandle>();
   #epoch: Epoch | null = null;
   #worker: Worker | null = null;
   /** Messages that arrived before the startup was complete. */
@@ -132,7 +132,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #stopsNode = false;
   /** What the connection of an outbound agent was last told. */
   #announcedWork: boolean | null = null;
-  /** True if writing to the journal has failed. A shutdown then doesn't wait for running executions. */
+  /** True if writing to the journal has failed. A shutdown then doesn't wait for running attempts. */
   #isBroken = false;
   #isFlushPlanned = false;
   #isClosing = false;
@@ -169,7 +169,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     if (this.#isJournalClosed) return;
     if (this.#worker === null) {
       if (message.type === 'handOver' && this.#startup.isDiskFull) this.#context.stopNode(0, NO_HANDOVER);
-      if (this.#waiting.length < nodeLimits.executionsPerWorker) this.#waiting.push(message);
+      if (this.#waiting.length < nodeLimits.attemptsPerWorker) this.#waiting.push(message);
       return;
     }
     if (message.type === 'attach') this.#claimed(this.#worker, message);
@@ -318,7 +318,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
   }
 
-  #adopt(executions: readonly AdoptedExecution[], { entries }: JournalContents): void {
+  #adopt(executions: readonly AdoptedAttempt[], { entries }: JournalContents): void {
     const ids = new Set(executions.map(({ id }) => id));
     const { keepers } = this.#ports;
     this.#archive?.resume(ids);
@@ -330,7 +330,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       this.#handles.set(entry.id, keepers.follow(entry.id, this.#keptEventsOf(entry)));
   }
 
-  /** Must be called before the first cleanup, which would delete the files of interrupted executions. */
+  /** Must be called before the first cleanup, which would delete the files of interrupted attempts. */
   #salvageOutputs({ entries }: JournalContents): void {
     for (const { id, job, executor, end } of entries) {
       const continues = this.#handles.has(id) || this.#ports.executors.get(executor)?.release !== undefined;
@@ -479,7 +479,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     );
   }
 
-  #begin(start: ExecutionStart): void {
+  #begin(start: AttemptStart): void {
     const { executors, keepers } = this.#ports;
     const work = workOf(start, this.#config.outputLimitBytes);
     this.#context.count('executions_started');
@@ -494,18 +494,18 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#handles.set(start.id, startWork(executors, work, followed));
   }
 
-  #beginKept(keepers: Keepers, start: ExecutionStart, given: Work): ExecutionHandle {
+  #beginKept(keepers: Keepers, start: AttemptStart, given: Work): AttemptHandle {
     const { id, stamp, cause, job } = start;
     const work = { ...given, recording: this.#archive?.begin(start) ?? null };
     const facts = { id, stamp, cause, outputLimitBytes: work.request.outputLimitBytes, needsLease: needsLease(start) };
     return keepers.start(facts, work, this.#keptEventsOf(start), (reason) => {
       this.#context.log.warn("a keeper can't be started, so this attempt can't outlive the node", { job, reason });
-      const ended: ExecutionEvents['ended'] = (result) => this.#endRecorded({ type: 'ended', id, result });
+      const ended: AttemptEvents['ended'] = (result) => this.#endRecorded({ type: 'ended', id, result });
       return startWork(this.#ports.executors, work, { ...this.#eventsOf(id), ended });
     });
   }
 
-  #eventsOf(id: ExecutionId, isGuarded = true): Required<Omit<ExecutionEvents, 'foundPasswords'>> {
+  #eventsOf(id: AttemptId, isGuarded = true): Required<Omit<AttemptEvents, 'foundPasswords'>> {
     return {
       started: (process) => this.#enter({ type: 'processStarted', id, process }),
       progress: (progress) => this.#enter({ type: 'progress', id, progress }),
@@ -546,7 +546,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     });
   }
 
-  /** Ends an execution whose output files the archive hasn't written itself. */
+  /** Ends an attempt whose output files the archive hasn't written itself. */
   #endRecorded(input: EndInput): void {
     this.#archive?.ended(input.id);
     this.#end(input);
@@ -591,9 +591,9 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 }
 
-function workOf(start: ExecutionStart, storedBytes: number): Work {
+function workOf(start: AttemptStart, storedBytes: number): Work {
   const { id, executor, params, parents, earlierStart, signing, webhookBody, planKey } = start;
-  const request: ExecutionRequest = {
+  const request: AttemptRequest = {
     executionId: id,
     run: { id: runId(start.runStamp), cause: start.cause, ...(planKey && { key: planKey }) },
     jobName: start.job,
@@ -621,7 +621,7 @@ function workOf(start: ExecutionStart, storedBytes: number): Work {
  * Replaces the placeholders in the job's settings. For shell jobs, they are only replaced in `env`, because these jobs
  * get parameters, secrets and the values of earlier jobs as environment variables.
  */
-function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'variables'> {
+function inputOf(start: AttemptStart): Pick<AttemptRequest, 'config' | 'variables'> {
   const { executor, envSecrets } = start;
   const given = settingsOfStart(start) ?? {};
   const isFilled = findPlaceholders(given).some(({ key }) => hasPlaceholders(executor, key));
@@ -647,7 +647,7 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
 const HALTED: Actor<ExecutorCommand> = { receive: () => undefined };
 
 export const executorActor: ActorDefinition<ExecutorCommand, ExecutorConfig, ExecutorPorts> = {
-  mailbox: { capacity: nodeLimits.executionsPerWorker, overflow: { policy: 'credit' } },
+  mailbox: { capacity: nodeLimits.attemptsPerWorker, overflow: { policy: 'credit' } },
   start: (context, config, ports) => {
     try {
       return new ExecutorActor(context, config, ports);

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ExecutionId } from '../../src/common/units.ts';
+import type { AttemptId } from '../../src/common/units.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { DecodeError, decodePlain, FieldReader } from '../../src/encoding/msgpack.ts';
 import { readBootId } from '../../src/platform/boot-id.ts';
@@ -17,7 +17,7 @@ import { encodeFrame, journalWrite } from './journal-format.ts';
 
 /*
  * Releases up to 0.6 stored the journal in the LMDB store `work`, and the changes of the last second in the files
- * `ahead-N`. A key is the kind of a record, for an execution followed by its ID. A value is the version 1, followed by
+ * `ahead-N`. A key is the kind of a record, for an attempt followed by its ID. A value is the version 1, followed by
  * the same fields as in `journal-format.ts`.
  */
 const VERSION = 1;
@@ -28,7 +28,7 @@ const HEAD_BYTES = 8;
 /**
  * Reads an old journal as if it were a file of today's format, and converts it at the first `replace`.
  *
- * The old journal counts as long as its store exists, and the node only starts executions after that store is deleted.
+ * The old journal counts as long as its store exists, and the node only starts attempts after that store is deleted.
  * So after a crash at any point, the conversion is either repeated, or only files that nobody reads are left to delete.
  */
 export class ConvertingJournalFile implements JournalFile {
@@ -131,7 +131,7 @@ function openRecord(value: Uint8Array): FieldReader {
 
 const writeOf = (key: Uint8Array, value: Uint8Array | null): JournalWrite =>
   value === null
-    ? { type: 'forget', id: Buffer.from(key.subarray(1)).toString() as ExecutionId }
+    ? { type: 'forget', id: Buffer.from(key.subarray(1)).toString() as AttemptId }
     : journalWrite.read([key[0], ...openRecord(value).rest()], '');
 
 /**

@@ -10,16 +10,16 @@ import { StoreFiles } from '../../src/store/store-files.ts';
 import { executorLimits } from './core/limits.ts';
 
 /**
- * Stops executions that need a lease if this process can't do it itself, because it was killed or is frozen. Otherwise,
+ * Stops attempts that need a lease if this process can't do it itself, because it was killed or is frozen. Otherwise,
  * the leader would start the job elsewhere while it is still running here.
  */
 export interface Guard {
   /**
-   * Stops the executions in `leaseMs`, unless this method is called again before. Null if there are none. `epoch` is the
+   * Stops the attempts in `leaseMs`, unless this method is called again before. Null if there are none. `epoch` is the
    * epoch in which they have started.
    */
   extend(leaseMs: number | null, epoch: Epoch): void;
-  /** Called when all executions have ended. */
+  /** Called when all attempts have ended. */
   close(): void;
 }
 
@@ -30,21 +30,21 @@ export interface GuardSettings {
 
 /** The argument of `stop-leased-jobs.ts`, as JSON. */
 export interface StopOrder extends GuardSettings {
-  /** The epoch in which the executions have started. */
+  /** The epoch in which the attempts have started. */
   readonly epoch: number;
 }
 
 /**
  * The script of the guard. It is a shell, because that needs less than a tenth of the memory of Node.js. Node.js is only
- * started when executions have to be stopped.
+ * started when attempts have to be stopped.
  *
- * Each line of its input is the time in seconds until the executions must be stopped, or empty if there are none. The
+ * Each line of its input is the time in seconds until the attempts must be stopped, or empty if there are none. The
  * end of the input means that the node has ended. `read` fails both at a timeout and at the end of the input, and in
  * some shells with the same status. So the script compares times instead. It doesn't use the wall clock, which can be
  * set.
  *
  * When the time is over, the node gets another moment (`$1`) to respond. If it is alive and has only lost contact with
- * the leader, it is already stopping the executions itself. If the whole machine was suspended, the node may still get
+ * the leader, it is already stopping the attempts itself. If the whole machine was suspended, the node may still get
  * its lease renewed.
  */
 export const guardScript = `
@@ -77,7 +77,7 @@ export function findGuardShell(): string | null {
 }
 
 /**
- * Creates the guard. Its process is started with the first execution that needs a lease. `program` is the
+ * Creates the guard. Its process is started with the first attempt that needs a lease. `program` is the
  * path of the compiled `stop-leased-jobs.ts`, and `owner` identifies the node: with it, the next process of the node finds and ends the guard.
  */
 export function createGuard(program: string, owner: string, settings: GuardSettings): Guard {

@@ -1,4 +1,4 @@
-import type { Epoch, ExecutionId, JobName, Stamp, Term, WallNs } from '../../src/common/units.ts';
+import type { AttemptId, Epoch, JobName, Stamp, Term, WallNs } from '../../src/common/units.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { decodePlain, encodeStored } from '../../src/encoding/msgpack.ts';
 import {
@@ -17,7 +17,7 @@ import {
   text,
   withFiller,
 } from '../../src/encoding/shapes.ts';
-import { resultDetails } from '../../src/state/runs/attempts/execution-result.ts';
+import { resultDetails } from '../../src/state/runs/attempts/attempt-result.ts';
 import { receipt } from '../../src/state/runs/attempts/node-messages.ts';
 import type { JournalContents, JournalEntry, JournalWrite } from './core/types.ts';
 
@@ -102,7 +102,7 @@ const workEnd = record({
 
 /** In the records of older releases, the fields that are marked as `added` or `later` can be missing. */
 const entry = record({
-  id: text<ExecutionId>(),
+  id: text<AttemptId>(),
   executor: text(),
   startedAtNs: long<WallNs>(),
   process: nullable(record({ pid: amount(), startTicks: amount(), bootId: text() })),
@@ -115,7 +115,7 @@ const followed = record({
   term: amount<Term>(),
   clusterId: added(nullable(text()), () => null),
   lastStamp: later(long<Stamp>()),
-  lastEnded: later(text<ExecutionId>(), null),
+  lastEnded: later(text<AttemptId>(), null),
   receipts: later(listOf(receipt)),
 });
 
@@ -137,5 +137,5 @@ export const journalWrite: Shape<JournalWrite> = tagged({
   epoch: [0x01, record({ epoch: amount<Epoch>(), bootId: text(), since: amount<Epoch>() })],
   term: [0x02, termWrite],
   entry: [0x10, entryWrite],
-  forget: [0x11, record({ id: text<ExecutionId>() })],
+  forget: [0x11, record({ id: text<AttemptId>() })],
 });

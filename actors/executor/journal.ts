@@ -40,7 +40,7 @@ export function describeLack(error: StoreFull): string {
   return error.lacks === 'space' ? 'the disk of the data directory is full' : 'too many files are open';
 }
 
-/** The records that are still needed: the latest change for each key, without the executions that were forgotten. */
+/** The records that are still needed: the latest change for each key, without the attempts that were forgotten. */
 class LiveRecords {
   readonly #records = new Map<string, SizedWrite>();
   bytes = 0;
@@ -80,7 +80,7 @@ class LiveRecords {
 }
 
 /**
- * Records which executions this node has started and finished. Changes are appended to a file. When most of the file is
+ * Records which attempts this node has started and finished. Changes are appended to a file. When most of the file is
  * obsolete, it is replaced by one with a single frame that contains the live records.
  */
 export class Journal {
@@ -103,7 +103,7 @@ export class Journal {
 
   /**
    * Reads what the previous process of this node has written. Must be called once, before any other method. An
-   * incomplete frame at the end is ignored, because its executions never began. Other damage is only expected after a
+   * incomplete frame at the end is ignored, because its attempts never began. Other damage is only expected after a
    * power failure, and never in the first frame, which was flushed before the file got its name. In all other cases, it
    * causes a `DecodeError`.
    */
@@ -127,7 +127,7 @@ export class Journal {
   /**
    * Stores and flushes the new epoch. Must succeed before anything is appended. If the disk has no space for a new file,
    * the epoch is appended to the old one. So the node can start, and space becomes free when the leader reports which
-   * executions the node may forget.
+   * attempts the node may forget.
    */
   beginEpoch(begun: JournalWrite, done: Done): void {
     this.#live.apply(encodeFrame([begun]).writes);
@@ -147,7 +147,7 @@ export class Journal {
 
   /**
    * Writes changes so that they survive a crash of the process. If the disk is full, throws `StoreFull` and writes
-   * nothing. Forgotten executions are then still left out of the next file.
+   * nothing. Forgotten attempts are then still left out of the next file.
    */
   append(changes: readonly JournalWrite[]): void {
     const { bytes, writes } = encodeFrame(changes);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerEngine, defaultSockets, endedStates, labels } from '../../src/executors/container/engine.ts';
-import { executionLimits } from '../../src/executors/limits.ts';
-import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
+import { attemptLimits } from '../../src/executors/limits.ts';
+import { findOrphan, TreeKiller } from '../../src/executors/shell/attempt.ts';
 import { jobSystem } from '../../src/platform/processes/job-system.ts';
 import { CachedProcessTable } from '../../src/platform/processes/process-table.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
@@ -12,7 +12,7 @@ import type { StopOrder } from './guard.ts';
 import { StopNotes } from './stop-notes.ts';
 
 /**
- * Stops executions of the journal while no executor can do that. As the node itself would, it first requests them to
+ * Stops attempts of the journal while no executor can do that. As the node itself would, it first requests them to
  * end, and kills what is left after `executorLimits.leaseStopMs`. If it can't leave a note for the node, it kills them
  * immediately, so that they can't exit with 0.
  */
@@ -49,22 +49,22 @@ async function stopProcesses(running: readonly JournalEntry[], nodeKey: string, 
 }
 
 async function stopContainers(
-  executions: ReadonlySet<string>,
+  attempts: ReadonlySet<string>,
   nodeKey: string,
   socket: string,
   notes: StopNotes,
 ): Promise<void> {
-  if (executions.size === 0) return;
+  if (attempts.size === 0) return;
   const engine = new ContainerEngine(socket === '' ? defaultSockets : [socket]);
   const found = await engine.list(`${labels.node}=${nodeKey}`, labels.execution);
   await Promise.all(
-    [...found].map(async ([id, execution]) => {
-      if (!executions.has(execution)) return;
+    [...found].map(async ([id, attempt]) => {
+      if (!attempts.has(attempt)) return;
       const { status, stopSignal } = await engine.inspect(id);
       if (endedStates.has(status)) return;
-      await engine.kill(id, notes.add(execution) ? stopSignal || 'SIGTERM' : 'SIGKILL');
+      await engine.kill(id, notes.add(attempt) ? stopSignal || 'SIGTERM' : 'SIGKILL');
       await Promise.race([
-        engine.wait(id, AbortSignal.timeout(executionLimits.engineCallTimeoutMs)),
+        engine.wait(id, AbortSignal.timeout(attemptLimits.engineCallTimeoutMs)),
         sleep(executorLimits.leaseStopMs),
       ]);
       await engine.kill(id, 'SIGKILL');

@@ -24,8 +24,8 @@ interface Upload {
   readonly settings: StringMap;
 }
 
-interface FollowedExecution extends Upload {
-  /** Whether the execution runs outside of the nodes, so that another node may continue to watch it. */
+interface FollowedAttempt extends Upload {
+  /** Whether the attempt runs outside of the nodes, so that another node may continue to watch it. */
   readonly isOutside: boolean;
 }
 
@@ -64,7 +64,7 @@ const MAX_UPLOADS = 4;
  * size doesn't matter for the memory of the node. The file is deleted when the storage has confirmed that it has the
  * output. Until then, the upload is repeated, even after a restart of the node.
  *
- * The output of an execution outside of the nodes is only uploaded after its end. The next node that watches it reads
+ * The output of an attempt outside of the nodes is only uploaded after its end. The next node that watches it reads
  * its output from the beginning, so an incomplete output must never replace that one.
  */
 export class OutputArchive {
@@ -72,7 +72,7 @@ export class OutputArchive {
   readonly #log: Logger;
   /** Each account has its own queue, so that one with a wrong key doesn't delay the others. */
   readonly #queues = new Map<S3Account | undefined, Queue>();
-  readonly #running = new Map<string, FollowedExecution>();
+  readonly #running = new Map<string, FollowedAttempt>();
   #error = '';
 
   constructor(options: OutputArchiveOptions, log: Logger) {
@@ -80,7 +80,7 @@ export class OutputArchive {
     this.#log = log;
   }
 
-  /** Uploads what the previous start of the node has left. The files of `running` executions wait for `ended`. */
+  /** Uploads what the previous start of the node has left. The files of `running` attempts wait for `ended`. */
   resume(running: ReadonlySet<string>): void {
     const { folder } = this.#options;
     const left = new Set(existsSync(folder) ? readdirSync(folder) : []);
@@ -119,8 +119,8 @@ export class OutputArchive {
   }
 
   /** Returns the file to which the output must be written. Null if it can't be uploaded. */
-  begin(execution: FollowedExecution): string | null {
-    const { id, job, settings, isOutside } = execution;
+  begin(attempt: FollowedAttempt): string | null {
+    const { id, job, settings, isOutside } = attempt;
     if (findS3Account(this.#options.accounts, settings) === undefined) {
       this.#log.error("a processor can't be used", { processor: 's3', job, reason: unknownS3Account(settings.config) });
       return null;
@@ -131,17 +131,17 @@ export class OutputArchive {
       this.notWritten(job, error);
       return null;
     }
-    if (!isOutside) this.#record(execution);
-    this.#running.set(id, execution);
-    return `${this.#pathOf(execution)}.log`;
+    if (!isOutside) this.#record(attempt);
+    this.#running.set(id, attempt);
+    return `${this.#pathOf(attempt)}.log`;
   }
 
   ended(id: string): void {
-    const execution = this.#running.get(id);
-    if (execution === undefined) return;
+    const attempt = this.#running.get(id);
+    if (attempt === undefined) return;
     this.#running.delete(id);
-    if (execution.isOutside) this.#record(execution);
-    this.#add(execution);
+    if (attempt.isOutside) this.#record(attempt);
+    this.#add(attempt);
   }
 
   /** Ensures that the output is also uploaded after a restart. */
@@ -160,7 +160,7 @@ export class OutputArchive {
     });
   }
 
-  /** Called when this node no longer watches an execution outside of the nodes. */
+  /** Called when this node no longer watches an attempt outside of the nodes. */
   release(id: string): void {
     if (this.#running.get(id)?.isOutside !== true) return;
     this.#running.delete(id);

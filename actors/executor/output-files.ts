@@ -1,10 +1,10 @@
 import { appendFileSync, closeSync, openSync, readSync, statSync } from 'node:fs';
-import { type ExecutionId, jobName } from '../../src/common/units.ts';
+import { type AttemptId, jobName } from '../../src/common/units.ts';
 import { type OutputOrder, type RecordedEvents, recordOutput } from '../../src/executors/output-recorder.ts';
 import { type OutputQuota, WholeOutputs } from '../../src/executors/whole-outputs.ts';
 import type { Logger } from '../../src/runtime/types.ts';
-import { type ExecutionEvents, isPluginProcessor } from '../../src/state/jobs/executors.ts';
-import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import { type AttemptEvents, isPluginProcessor } from '../../src/state/jobs/executors.ts';
+import type { AttemptStart } from '../../src/state/machine/changes.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { closingLine } from '../../src/state/outputs/outputs.ts';
 import type { KeptOutput, OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
@@ -19,7 +19,7 @@ export interface OutputFilesOptions {
   readonly storedBytes: number;
 }
 
-type Start = Pick<ExecutionStart, 'id' | 'job' | 'processors'>;
+type Start = Pick<AttemptStart, 'id' | 'job' | 'processors'>;
 
 /** The outputs that a node has in files: those that wait for their upload, and those that are too long for the servers. */
 export class OutputFiles {
@@ -70,8 +70,8 @@ export class OutputFiles {
   }
 
   /** Combines `begin`, `recordOutput` and `ended` for an attempt that runs in this process. */
-  follow(start: Start, isOutside: boolean, events: ExecutionEvents): ExecutionEvents {
-    const ended: ExecutionEvents['ended'] = (result) => {
+  follow(start: Start, isOutside: boolean, events: AttemptEvents): AttemptEvents {
+    const ended: AttemptEvents['ended'] = (result) => {
       this.ended(start.id);
       events.ended(result);
     };
@@ -139,7 +139,7 @@ export class OutputFiles {
     this.#checkedId = turn.length < unchecked.length ? (turn.at(-1) ?? '') : '';
     return turn.flatMap((id) => {
       const description = this.#whole.describe(id);
-      return description === null ? [] : [{ id: id as ExecutionId, job: jobName(description.job) }];
+      return description === null ? [] : [{ id: id as AttemptId, job: jobName(description.job) }];
     });
   }
 }

@@ -1,4 +1,4 @@
-import type { ExecutionId } from '../../src/common/units.ts';
+import type { AttemptId } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
 import type {
@@ -18,43 +18,43 @@ export type ExecutorCommand =
   | ({ readonly type: 'attach'; readonly dispatcher: Ref<ExecutorEvent>; readonly receipt?: Receipt } & LeaderClaim)
   | LeaderRequest
   /**
-   * A client follows the output of this execution. The node sends the existing output immediately, new output in
-   * pieces, and the rest when the execution ends. It stops doing so when a leader sends `attach`. Unknown IDs are
+   * A client follows the output of this attempt. The node sends the existing output immediately, new output in
+   * pieces, and the rest when the attempt ends. It stops doing so when a leader sends `attach`. Unknown IDs are
    * ignored.
    */
-  | { readonly type: 'watchOutput'; readonly id: ExecutionId }
+  | { readonly type: 'watchOutput'; readonly id: AttemptId }
   /** No client follows this output any more. */
-  | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
+  | { readonly type: 'unwatchOutput'; readonly id: AttemptId }
   | ReadOutput
   /** The servers no longer store the outputs of these attempts, so the node deletes its files. */
-  | { readonly type: 'dropOutputs'; readonly ids: readonly ExecutionId[] }
+  | { readonly type: 'dropOutputs'; readonly ids: readonly AttemptId[] }
   /**
-   * The node will shut down soon, so the leader must send it no new executions. Running executions may finish, unless
+   * The node will shut down soon, so the leader must send it no new attempts. Running attempts may finish, unless
    * `hurries` is true: then they are stopped immediately. The actor itself continues until the supervisor stops it.
    */
   | { readonly type: 'windDown'; readonly hurries: boolean; readonly isLogged?: boolean }
   /**
-   * Like `windDown`, but executions in keepers continue. The actor asks the leader to record the absence of this node,
+   * Like `windDown`, but attempts in keepers continue. The actor asks the leader to record the absence of this node,
    * and then stops the node itself. Ignored if the node is already shutting down.
    */
   | { readonly type: 'handOver' }
   /**
-   * Requests the number of running executions. This node's `membership` actor sends this while the node leaves the
-   * cluster, and stops the node when no execution is running.
+   * Requests the number of running attempts. This node's `membership` actor sends this while the node leaves the
+   * cluster, and stops the node when no attempt is running.
    */
   | ({ readonly type: 'countRunning' } & Replies<RunningCount>);
 
 /** Requests a piece of a whole output. The reply is null if the node doesn't have this output. */
 export interface ReadOutput extends Replies<OutputPiece | null> {
   readonly type: 'readOutput';
-  readonly id: ExecutionId;
+  readonly id: AttemptId;
   readonly offset: number;
   readonly maxBytes: number;
 }
 
 export interface RunningCount {
   readonly running: number;
-  /** During a shutdown: how long the node lets running executions continue before it stops them. */
+  /** During a shutdown: how long the node lets running attempts continue before it stops them. */
   readonly drainMs: number;
 }
 

@@ -4,7 +4,7 @@ import type { Executor } from '../../src/state/jobs/executors.ts';
 import type { WorkerEpoch } from '../../src/state/runs/attempts/node-messages.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
-import type { AdoptedExecution, JournalContents } from './core/types.ts';
+import type { AdoptedAttempt, JournalContents } from './core/types.ts';
 import { describeLack, type Journal, JournalInUse } from './journal.ts';
 import type { Keepers } from './keeper/keepers.ts';
 import type { ExecutorCommand } from './protocol.ts';
@@ -20,7 +20,7 @@ export interface StartedEpoch extends WorkerEpoch {
   readonly isJournalDamaged: boolean;
   /** What the previous process of this node has written to the journal. */
   readonly contents: JournalContents;
-  readonly adopted: readonly AdoptedExecution[];
+  readonly adopted: readonly AdoptedAttempt[];
 }
 
 export interface StartupPorts {
@@ -31,7 +31,7 @@ export interface StartupPorts {
 }
 
 /**
- * Prepares the node for running executions: stores the new epoch, and kills job processes that survived the previous
+ * Prepares the node for running attempts: stores the new epoch, and kills job processes that survived the previous
  * process of the node, unless a keeper has them. Calls `done` once, in a turn of the actor (see
  * docs/internals/actor-runtime.md).
  */
@@ -44,7 +44,7 @@ export class ExecutorStartup {
   readonly #context: Context<ExecutorCommand>;
   readonly #ports: StartupPorts;
   readonly #current: Omit<StartedEpoch, 'adopted'>;
-  /** The executions that have no result in the journal. */
+  /** The attempts that have no result in the journal. */
   readonly #openIds: ReadonlySet<string>;
   #isStopping = false;
   readonly #done: (started: StartedEpoch) => void;
@@ -122,7 +122,7 @@ export class ExecutorStartup {
   }
 
   /**
-   * Kills the processes of executions whose end is not in the journal. These executions were running when the previous
+   * Kills the processes of attempts whose end is not in the journal. These attempts were running when the previous
    * process of this node ended.
    */
   #killOrphans(executors: ReadonlyMap<string, Executor>): void {
@@ -139,14 +139,14 @@ export class ExecutorStartup {
     this.#context.arm('orphans', monoMs(this.#context.monoNow() + limits.orphanKillMs));
     for (const { id, executor, process } of interrupted) {
       const killer = executors.get(executor);
-      // Executions that run outside of the node have continued.
+      // Attempts that run outside of the node have continued.
       if (killer?.release !== undefined) continue;
       this.#context.log.warn('an attempt was interrupted when the node stopped', { execution: id });
       if (killer?.killOrphan === undefined) continue;
       waitsFor += 1;
       killer.killOrphan(id, process, oneGone);
     }
-    // The journal already has the results of these executions, or has lost their entries.
+    // The journal already has the results of these attempts, or has lost their entries.
     for (const { id } of keepers?.found().filter((found) => !this.#openIds.has(found.id)) ?? []) {
       waitsFor += 1;
       keepers?.discard(id, oneGone);

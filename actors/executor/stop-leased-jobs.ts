@@ -3,7 +3,7 @@ import { stopLeftJobs } from './left-jobs.ts';
 import { readJournal } from './open-journal.ts';
 
 /**
- * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. If the
+ * The guard runs this script to stop the attempts that need a lease, because the node was killed or is frozen. If the
  * node was restarted after `epoch`, its new process is responsible for them.
  */
 async function stopLeasedJobs(order: StopOrder): Promise<void> {

@@ -22,7 +22,7 @@ export type HubCommand =
 
 /**
  * Does the process that has this session still respond? A `hub` asks that if another process of the agent has connected, and
- * a `relay` before the agent's executions are recorded as lost.
+ * a `relay` before the agent's attempts are recorded as lost.
  */
 export interface Probe {
   readonly agent: NodeName;

@@ -164,7 +164,7 @@ interface OwnTagsConfig {
   readonly server: boolean;
   /** Number of servers that must be present to form a new cluster. 0 if the node joins an existing one. */
   readonly expect: number;
-  /** Maximum number of concurrent executions. 0: unlimited. */
+  /** Maximum number of concurrent attempts. 0: unlimited. */
   readonly maxExecutions: number;
   readonly httpConnectionsPerHost?: number;
   /** Whether the node runs `kubernetes` jobs. With `only`, it runs no others. Default: `off`. */
@@ -311,7 +311,7 @@ type Subscription = Extract<MembershipCommand, { type: 'watchMembers' }>;
 const NOTIFY = 'notify subscribers';
 const LATER = 'later';
 const DRAIN = 'drain';
-/** Interval at which a leaving node checks whether its executions have ended. */
+/** Interval at which a leaving node checks whether its attempts have ended. */
 const DRAIN_LOOK_MS = 500;
 const IDLE_ANSWER_MS = 10_000;
 const LATER_MS = 200;
@@ -342,7 +342,7 @@ class MembershipActor implements Actor<MembershipCommand> {
   #whenSpread: (() => void) | null = null;
   #whenLater: () => void = () => undefined;
   #isStopping = false;
-  /** Set while this node is leaving and waits for its executions to end: the time when it began to wait. */
+  /** Set while this node is leaving and waits for its attempts to end: the time when it began to wait. */
   #drainsSinceMs: MonoMs | null = null;
   #isWithoutServer = false;
 
@@ -544,7 +544,7 @@ class MembershipActor implements Actor<MembershipCommand> {
     this.#context.stopNode(exitCodes.nameTaken, message);
   }
 
-  /** Leaves the cluster. The leader sends no new executions, and the node stops when the running ones have ended. */
+  /** Leaves the cluster. The leader sends no new attempts, and the node stops when the running ones have ended. */
   #leave(reply: ReplyToken | null): void {
     const answer = (given: LeaveReply): void => {
       if (reply !== null) this.#context.reply(reply, given);
@@ -583,7 +583,7 @@ class MembershipActor implements Actor<MembershipCommand> {
     this.#context.stopNode(0, 'this node is leaving the cluster');
   }
 
-  /** Stops the node when its executions have ended. Until then, leaving can be cancelled. */
+  /** Stops the node when its attempts have ended. Until then, leaving can be cancelled. */
   #stopWhenIdle(): void {
     const executor = localRef<ExecutorCommand>('executor');
     this.#context.ask(executor, { type: 'countRunning' }, IDLE_ANSWER_MS, (outcome: AskOutcome<RunningCount>) => {

@@ -46,7 +46,7 @@ export type MembershipCommand =
   | { readonly type: 'announceEpoch'; readonly epoch: Epoch }
   /**
    * Sent by this node's executor when the node shuts down. Other nodes list it as `leaving` while it waits for its
-   * executions to end.
+   * attempts to end.
    */
   | { readonly type: 'announceStop' }
   /** Sent by this node's log: the ID of its store, and the cluster that the store belongs to. */
@@ -80,11 +80,11 @@ export type MembershipCommand =
     }
   /** Changes the encryption keys of all nodes, or lists them. */
   | ({ readonly type: 'changeKeys'; readonly change: KeyChange } & Replies<KeyReport>)
-  /** Removes the server from the Raft cluster, replies, and stops the node when its executions have ended. */
+  /** Removes the server from the Raft cluster, replies, and stops the node when its attempts have ended. */
   | ({ readonly type: 'leave' } & Replies<LeaveReply>)
   /** Removes a node that is offline from the member lists of all nodes. It is listed again when it returns. */
   | ({ readonly type: 'removeMember'; readonly node: NodeName } & Replies<MemberRemoval>)
-  /** Cancels `leave` on an agent that is still waiting for its executions to end. */
+  /** Cancels `leave` on an agent that is still waiting for its attempts to end. */
   | ({ readonly type: 'stay' } & Replies<StayReply>);
 
 /** From `relay`. */

@@ -24,7 +24,7 @@ import type { RunSummary } from '../../src/state/notifications/records.ts';
 import type { JobEvent, RunEvent } from '../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/placeholders/fill-run-dates.ts';
-import type { ExecutionRecord, Run } from '../../src/state/runs/records.ts';
+import type { AttemptRecord, Run } from '../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
@@ -159,8 +159,8 @@ class NotifierActor implements Actor<NotifierCommand> {
       paramsOf: (run: Run) =>
         fillRunDates(run.input?.params ?? {}, rules, dateOfRun(this.#reader, run, this.#reader.job(run.job))),
       executions: (job: JobName, runStamp: Stamp) => this.#runReads.executions(job, runStamp),
-      openExecutions: (job: JobName) => this.#reader.openExecutions(job),
-      output: (record: ExecutionRecord) => this.#reader.output(record),
+      openAttempts: (job: JobName) => this.#reader.openAttempts(job),
+      output: (record: AttemptRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       webhook: (name: string) => this.#reader.get('webhooks', name),
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
@@ -204,7 +204,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       notes: (name) => this.#reader.notes(name),
       waitingWork: (name) => this.#reader.waitingWork(name),
       runs: (name) => this.#reader.runs(name),
-      openExecutions: reads.openExecutions,
+      openAttempts: reads.openAttempts,
     });
     this.#eachSecond();
     context.ready();
@@ -471,9 +471,9 @@ class NotifierActor implements Actor<NotifierCommand> {
   }
 
   #changed(change: Change): void {
-    if (change.type === 'executionEnded') {
+    if (change.type === 'attemptEnded') {
       this.#failureLog.ended(change, () => this.#core.attempt(change.job, change.id));
-    } else if (change.type === 'executionDropped' && change.end !== undefined) {
+    } else if (change.type === 'attemptDropped' && change.end !== undefined) {
       const { execution, output } = change.end;
       const run = { ...execution, output: Buffer.from(output).toString() };
       if (run.state.result !== 'running')

@@ -1,9 +1,9 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { executionId, jobName, stamp, type WallMs, wallNsOf } from '../../src/common/units.ts';
+import { attemptIdOf, jobName, stamp, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import { deliveryFailureOf } from '../../src/notifications/delivery-failures.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { isForPeople, showsEvent } from '../../src/notifications/named-webhooks.ts';
-import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
 import { type Delivery, type Message, refuse, SendOutdated } from '../../src/notifications/outbox.ts';
 import { createMails, createMessages, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
@@ -12,10 +12,10 @@ import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import { channelsOf, channelsOfAllJobs } from '../../src/state/notifications/channels.ts';
 import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
+import { soleAttempt } from './core/attempts.ts';
 import type { Attempt, MessagePurpose } from './core/channel-health.ts';
 import { channelOfSetting } from './core/channel-uses.ts';
 import type { AddressedLetter, Effect } from './core/effects.ts';
-import { soleExecution } from './core/executions.ts';
 import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
 import {
   cronitorDelivery,
@@ -84,9 +84,9 @@ export class Deliveries {
     switch (effect.type) {
       case 'notify':
         return through(channelsOf(effect.recipient), [this.#deliveryOf(effect)]);
-      case 'executionBegan':
+      case 'attemptBegan':
         return dkronDeliveries.begun(effect.run, this.#settings, this.#options);
-      case 'executionEnded':
+      case 'attemptEnded':
         return dkronDeliveries.ended(effect.run, effect.ownerEmail, this.#settings, this.#options);
       case 'handOver': {
         const { channel, ownerEmail, run } = effect;
@@ -130,7 +130,7 @@ export class Deliveries {
     const ended = { startedAtNs: nowNs, finishedAtNs: nowNs, outcome: 'success', node } as const;
     const [job, runStamp] = [jobName('test'), stamp(nowNs)];
     const output = `This ${testSummary}\n`;
-    const run = soleExecution({ ...ended, id: executionId(runStamp, node), job, runStamp, attempt: 1, output });
+    const run = soleAttempt({ ...ended, id: attemptIdOf(runStamp, node), job, runStamp, attempt: 1, output });
     const read = readRecipient(to);
     const [message] = this.#testMessages(to, read.ok ? read.recipient : null, run);
     if (message === undefined) done(read.ok ? 'it contains no recipient' : read.problem);
@@ -147,7 +147,7 @@ export class Deliveries {
     }
   }
 
-  #testMessages(to: string, recipient: Recipient | null, run: NotifiedExecution) {
+  #testMessages(to: string, recipient: Recipient | null, run: NotifiedAttempt) {
     const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
     if (to === 'webhook') return through([channelsOfAllJobs[to]], webhookDelivery(run, webhook, this.#options));
     if (to === 'pre_webhook') return through([channelsOfAllJobs[to]], webhookDelivery(run, preWebhook, this.#options));
@@ -159,7 +159,7 @@ export class Deliveries {
     return through(channelsOf(recipient), this.#testNotice(recipient, event, run));
   }
 
-  #testNotice(recipient: Recipient, event: Notification['event'], run: NotifiedExecution): readonly Message[] {
+  #testNotice(recipient: Recipient, event: Notification['event'], run: NotifiedAttempt): readonly Message[] {
     const texts = { summary: testSummary, headline: () => testSummary, knownAs: testIncident };
     const notification: Notification = { ...runNotification('success', run), ...texts, event, isTest: true };
     const context = { ...this.#options, labelOf: () => ({ title: 'This', times: null }) };
@@ -167,7 +167,7 @@ export class Deliveries {
   }
 
   /** Resolves the incident that a test has opened at an on-call service. */
-  #resolveTest(recipient: Recipient, run: NotifiedExecution): void {
+  #resolveTest(recipient: Recipient, run: NotifiedAttempt): void {
     const webhook = recipient.type === 'namedWebhook' ? this.#options.webhooks.find(recipient.name) : undefined;
     if (webhook === undefined || isForPeople(webhook) || !showsEvent(webhook)) return;
     this.#options.after(TEST_INCIDENT_MS, () => {

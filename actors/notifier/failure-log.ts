@@ -1,5 +1,5 @@
 import { endingOf } from '../../src/notifications/failure-reason.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { wasStopped } from '../../src/notifications/notifications.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import { noNode } from '../../src/state/inbound/records.ts';
@@ -17,7 +17,7 @@ export const limits = {
 } as const;
 
 type EndedAttempt = Pick<
-  Extract<Change, { type: 'executionEnded' }>,
+  Extract<Change, { type: 'attemptEnded' }>,
   'job' | 'id' | 'node' | 'attempt' | 'outcome' | 'isRetried'
 >;
 
@@ -48,7 +48,7 @@ export class FailureLog {
   /** `readRun` is only called if a line is logged, because reading the run takes time. */
   ended(
     change: EndedAttempt,
-    readRun: () => Pick<NotifiedExecution, 'output' | 'droppedBytes' | 'stop' | 'ending'> | null,
+    readRun: () => Pick<NotifiedAttempt, 'output' | 'droppedBytes' | 'stop' | 'ending'> | null,
   ): void {
     const { job, id, node, attempt, outcome, isRetried } = change;
     if (outcome === 'success') return;

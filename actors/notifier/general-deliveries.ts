@@ -1,6 +1,6 @@
 import type { JobName, NodeName } from '../../src/common/units.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { notificationJson, templateData } from '../../src/notifications/notifications.ts';
 import type { Delivery, Message } from '../../src/notifications/outbox.ts';
 import { createMails, queueOfWebhook, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
@@ -12,7 +12,7 @@ import { maxNodesOf } from '../../src/state/nodes/node-selector.ts';
 import { neededTags } from '../../src/state/nodes/targets.ts';
 import { type Channel, channelsOfAllJobs, mailServerChannel } from '../../src/state/notifications/channels.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
-import { concernsJob, notificationOf } from './core/executions.ts';
+import { concernsJob, notificationOf } from './core/attempts.ts';
 
 /** A message with the channels that it passes, whose last delivery it becomes. */
 export type RoutedDelivery = Delivery & { readonly channels: readonly Channel[] };
@@ -31,7 +31,7 @@ export const through = <One extends Message>(channels: readonly Channel[], messa
 /** Notifications about all jobs, as in Dkron. They are sent when an execution starts, and after its last attempt. */
 export const dkronDeliveries = {
   begun(
-    run: NotifiedExecution,
+    run: NotifiedAttempt,
     { cronitorEndpoint, preWebhook }: NotificationSettings,
     context: DeliveryContext,
   ): readonly RoutedDelivery[] {
@@ -43,7 +43,7 @@ export const dkronDeliveries = {
   },
 
   ended(
-    run: NotifiedExecution,
+    run: NotifiedAttempt,
     ownerEmail: string,
     settings: NotificationSettings,
     context: DeliveryContext,
@@ -63,7 +63,7 @@ export const dkronDeliveries = {
 };
 
 /** Fills in a template. If the template has an error, returns an error message as the text, like Dkron. */
-function fill(template: string, run: NotifiedExecution, nodeName: NodeName): string {
+function fill(template: string, run: NotifiedAttempt, nodeName: NodeName): string {
   try {
     return compileTemplate(template)(templateData(run, nodeName));
   } catch (error) {
@@ -75,25 +75,25 @@ function fill(template: string, run: NotifiedExecution, nodeName: NodeName): str
 export const sizeOf = (text: string): number => 1_000 + text.length;
 
 /**
- * Returns the `sequence` for messages about a job. They are delivered in order, so the end of an execution is never
+ * Returns the `sequence` for messages about a job. They are delivered in order, so the end of an attempt is never
  * reported before its start, and a failure never after a later success.
  *
  * If the job runs on several nodes, each node has a separate sequence. Otherwise, the messages of hundreds of nodes
  * would wait for each other. The same applies to ephemeral jobs, because their tags are no longer stored when their
  * success is reported.
  */
-export function sequenceOf(to: string, { job: name, node }: NotifiedExecution, { reads }: DeliveryContext): string {
+export function sequenceOf(to: string, { job: name, node }: NotifiedAttempt, { reads }: DeliveryContext): string {
   const job = reads.job(name);
   const hasOneNode = job?.ephemeral === false && maxNodesOf(neededTags(job), reads.untagged()) === 1;
   return JSON.stringify(hasOneNode ? [to, name] : [to, name, node]);
 }
 
 /** The subject that Dkron uses. People who have configured a template may have filters for it. */
-const dkronSubject = ({ outcome, job }: NotifiedExecution, prefix: string): string =>
+const dkronSubject = ({ outcome, job }: NotifiedAttempt, prefix: string): string =>
   `${prefix}${outcome === 'success' ? 'Success' : 'Failed'} ${job} execution report`;
 
 function mailDeliveries(
-  run: NotifiedExecution,
+  run: NotifiedAttempt,
   ownerEmail: string,
   mail: NotificationSettings['mail'],
   context: DeliveryContext,
@@ -115,7 +115,7 @@ function mailDeliveries(
 }
 
 export function webhookDelivery(
-  run: NotifiedExecution,
+  run: NotifiedAttempt,
   webhook: Webhook | null,
   context: DeliveryContext,
 ): readonly Delivery[] {
@@ -131,7 +131,7 @@ export function webhookDelivery(
 }
 
 export function cronitorDelivery(
-  run: NotifiedExecution,
+  run: NotifiedAttempt,
   endpoint: string,
   state: 'run' | 'complete' | 'fail',
   context: DeliveryContext,

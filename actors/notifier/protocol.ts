@@ -1,4 +1,4 @@
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { NotifiedAttempt } from '../../src/notifications/notification.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import type { Replies } from '../../src/runtime/types.ts';
@@ -20,7 +20,7 @@ export type NotifierCommand =
   /** Sends a test message. `to` is a recipient as in `notify.to`, or the name of a channel. */
   | ({ readonly type: 'sendTest'; readonly to: string } & Replies<TestReport>)
   /** Sends a message about a run to people who aren't in the job's `notify` setting. */
-  | { readonly type: 'reportRun'; readonly recipient: Recipient; readonly run: NotifiedExecution }
+  | { readonly type: 'reportRun'; readonly recipient: Recipient; readonly run: NotifiedAttempt }
   /** Sends a summary of the period until now, because a user has requested it. There is only one attempt. */
   | ({ readonly type: 'sendSummary'; readonly summary: RunSummary } & Replies<SummaryReport>)
   /** Tries once to send a message for another server, which couldn't send it itself. */

@@ -1,19 +1,19 @@
 import type { JobName, Stamp } from '../../src/common/units.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../src/state/runs/records.ts';
 
 interface Known {
   readonly jobs: Map<JobName, JobRecord | undefined>;
-  readonly executions: Map<Stamp, readonly ExecutionRecord[]>;
+  readonly executions: Map<Stamp, readonly AttemptRecord[]>;
 }
 
-/** Reads jobs and executions. The end of a run causes several changes, which all need the same records. */
+/** Reads jobs and attempts. The end of a run causes several changes, which all need the same records. */
 export class RunReads {
-  readonly #reader: Pick<StateReader, 'job' | 'executionsOfRun'>;
+  readonly #reader: Pick<StateReader, 'job' | 'attemptsByRun'>;
   #known: Known | null = null;
 
-  constructor(reader: Pick<StateReader, 'job' | 'executionsOfRun'>) {
+  constructor(reader: Pick<StateReader, 'job' | 'attemptsByRun'>) {
     this.#reader = reader;
   }
 
@@ -33,11 +33,11 @@ export class RunReads {
     return job;
   }
 
-  executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[] {
+  executions(job: JobName, runStamp: Stamp): readonly AttemptRecord[] {
     const known = this.#known?.executions.get(runStamp);
     if (known !== undefined && known[0]?.job === job) return known;
-    const executions = this.#reader.executionsOfRun({ job, runStamp });
-    this.#known?.executions.set(runStamp, executions);
-    return executions;
+    const attempts = this.#reader.attemptsByRun({ job, runStamp });
+    this.#known?.executions.set(runStamp, attempts);
+    return attempts;
   }
 }

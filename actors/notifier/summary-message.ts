@@ -1,9 +1,9 @@
-import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
+import { attemptIdOf, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
 import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import { onNodeOf } from '../../src/state/inbound/records.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../src/state/runs/records.ts';
 import type { Period } from '../../src/state/runs/report/due-times.ts';
 import type { RunReport, StepTotals } from '../../src/state/runs/report/report.ts';
 import type { HeldRun } from '../../src/state/runs/waiting/held-runs.ts';
@@ -22,9 +22,9 @@ export interface OpenProblem {
 export interface SummaryFacts extends Period {
   readonly owner: string;
   readonly problems: readonly OpenProblem[];
-  readonly report: Pick<RunReport, 'jobs' | 'steps' | 'unrepeated'> & { readonly groups: readonly JobGroup[] };
+  readonly report: Pick<RunReport, 'jobs' | 'steps' | 'notDone'> & { readonly groups: readonly JobGroup[] };
   /** The runs that are running now, longest first. */
-  readonly running: readonly ExecutionRecord[];
+  readonly running: readonly AttemptRecord[];
   /** The runs that are due but have not started. */
   readonly held: readonly HeldRun[];
   readonly nowMs: WallMs;
@@ -41,8 +41,8 @@ const NAMED_JOBS = 3;
 const counted = (count: number, one: string, many = `${one}s`): string =>
   `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 
-const pageOf = (job: JobName, execution: string | null): string =>
-  `ui/jobs/${encodeURIComponent(job)}${execution === null ? '' : `/runs/${execution}`}`;
+const pageOf = (job: JobName, attempt: string | null): string =>
+  `ui/jobs/${encodeURIComponent(job)}${attempt === null ? '' : `/runs/${attempt}`}`;
 
 function problemLine({ id, title, sinceMs, jobs, paused, acknowledgedBy }: OpenProblem, times: LocalTimes): Line {
   const details = [
@@ -61,17 +61,17 @@ function problemLine({ id, title, sinceMs, jobs, paused, acknowledgedBy }: OpenP
 /** Writes the message. What needs attention comes first, because chats only show the beginning. */
 export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   const { fromMs, toMs, owner, problems: open, report, running, held, nowMs, times } = facts;
-  const { unrepeated } = report;
+  const { notDone } = report;
   const sum = (kind: keyof StepTotals): number => report.steps.reduce((total, step) => total + step[kind], 0);
   const countJobs = (status: JobGroup['status']): number => report.jobs.filter((job) => job.status === status).length;
   const [failed, missed, succeeded] = [countJobs('failed'), countJobs('missed'), sum('succeeded')];
-  const hasProblems = open.length + failed + missed + held.length + unrepeated.total > 0;
+  const hasProblems = open.length + failed + missed + held.length + notDone.total > 0;
   const stopped = sum('stopped');
   const problems = [
     ...(open.length === 0 ? [] : [counted(open.length, 'open problem')]),
     ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
     ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
-    ...(unrepeated.total === 0 ? [] : [`${counted(unrepeated.total, 'run')} not done`]),
+    ...(notDone.total === 0 ? [] : [`${counted(notDone.total, 'run')} not done`]),
     ...(stopped === 0 ? [] : [`${counted(stopped, 'run')} stopped`]),
     ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
     ...(running.length === 0 ? [] : [`${counted(running.length, 'run')} still running`]),
@@ -111,11 +111,11 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     part('Did not run', jobsWith('missed'), missed),
     part(
       'Not done',
-      unrepeated.named.map(({ job, runs, latestMs }) => ({
+      notDone.named.map(({ job, runs, latestMs }) => ({
         text: `- ${job} (${runs === 1 ? '' : `${counted(runs, 'run')}, last `}due at ${times.at(latestMs)})`,
         page: pageOf(job, null),
       })),
-      unrepeated.jobs,
+      notDone.jobs,
     ),
     part(
       'Late',
@@ -128,7 +128,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
       'Still running',
       running.map(({ job, stamp, node, startedAtNs }) => ({
         text: `- ${job}${onNodeOf({ node })} (for ${formatDuration(nowMs - wallMsOf(startedAtNs))})`,
-        page: pageOf(job, executionId(stamp, node)),
+        page: pageOf(job, attemptIdOf(stamp, node)),
       })),
     ),
     part('Failed, but succeeded later', jobsWith('recovered'), countJobs('recovered')),

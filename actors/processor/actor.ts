@@ -53,7 +53,7 @@ interface Withheld {
   readonly output: Uint8Array;
 }
 
-/** The output of one execution while the job's processors handle it. */
+/** The output of one attempt while the job's processors handle it. */
 interface Pipeline {
   readonly command: ProcessorCommand;
   /** Names of the processors that have not been called yet. */
@@ -66,7 +66,7 @@ interface Pipeline {
 }
 
 /**
- * Passes the output of each execution to the processors that its job configures, for example to send it by email or to
+ * Passes the output of each attempt to the processors that its job configures, for example to send it by email or to
  * write it to a file. Processors are called in the order of their names, and each one gets the output that the previous
  * one returned.
  *

@@ -9,21 +9,21 @@ import { systemTimers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { encodeText, outputFile } from '../../src/state/outputs/outputs.ts';
-import type { ProcessedExecution } from './protocol.ts';
+import type { ProcessedAttempt } from './protocol.ts';
 import { isForwarded, type Processor } from './types.ts';
 
 export type WriteBlock = (block: Uint8Array) => void;
 
 interface LogProcessorOptions {
   readonly log: Logger;
-  /** Prints the output of successful executions. */
+  /** Prints the output of successful attempts. */
   readonly stdout: WriteBlock;
-  /** Prints the output of failed executions. */
+  /** Prints the output of failed attempts. */
   readonly stderr: WriteBlock;
 }
 
 /** Returns the output. If its beginning is missing, the first line says so. */
-const withGap = ({ output, droppedBytes = 0 }: ProcessedExecution): Uint8Array =>
+const withGap = ({ output, droppedBytes = 0 }: ProcessedAttempt): Uint8Array =>
   droppedBytes === 0
     ? output
     : Buffer.concat([encodeText(`[carillon: the first ${droppedBytes} bytes of the output are missing]\n`), output]);
@@ -31,18 +31,18 @@ const withGap = ({ output, droppedBytes = 0 }: ProcessedExecution): Uint8Array =
 /** The processor `log` prints the output to stdout or stderr of the node, in the same format as Dkron. */
 export function createLogProcessor({ log, stdout, stderr }: LogProcessorOptions): Processor {
   return {
-    process: (execution, config, done) => {
-      const { job, id, success } = execution;
+    process: (attempt, config, done) => {
+      const { job, id, success } = attempt;
       const write = success ? stdout : stderr;
-      // The output is written in one piece, so that the outputs of different executions don't mix.
+      // The output is written in one piece, so that the outputs of different attempts don't mix.
       write(
         Buffer.concat([
           encodeText(`----- BEGIN OUTPUT job=${job} execution=${id} -----\n`),
-          withGap(execution),
+          withGap(attempt),
           encodeText('\n----- END OUTPUT -----\n'),
         ]),
       );
-      done(isForwarded(config, execution, 'log', log) ? execution.output : encodeText('Output in dkron log'));
+      done(isForwarded(config, attempt, 'log', log) ? attempt.output : encodeText('Output in dkron log'));
     },
   };
 }
@@ -53,27 +53,27 @@ export function createLogProcessor({ log, stdout, stderr }: LogProcessorOptions)
  */
 export function createFilesProcessor(log: Logger): Processor {
   const files = new FileWork(systemTimers);
-  const write = async (execution: ProcessedExecution, config: StringMap): Promise<Uint8Array> => {
-    const path = outputFile(config, execution.id);
+  const write = async (attempt: ProcessedAttempt, config: StringMap): Promise<Uint8Array> => {
+    const path = outputFile(config, attempt.id);
     const folder = dirname(path);
     try {
       await files.run(folder, async () => {
         await mkdir(folder, { recursive: true });
-        await writeFile(path, withGap(execution), { mode: 0o640 });
+        await writeFile(path, withGap(attempt), { mode: 0o640 });
       });
     } catch (error) {
       log.error("the output can't be written to its file, so it is stored instead", {
-        job: execution.job,
+        job: attempt.job,
         path,
         reason: error instanceof Error ? error.message : String(error),
       });
-      return execution.output;
+      return attempt.output;
     }
-    return isForwarded(config, execution, 'files', log) ? execution.output : encodeText(path);
+    return isForwarded(config, attempt, 'files', log) ? attempt.output : encodeText(path);
   };
   return {
-    process: (execution, config, done) => {
-      void write(execution, config).then(done);
+    process: (attempt, config, done) => {
+      void write(attempt, config).then(done);
     },
   };
 }
@@ -117,18 +117,18 @@ function argumentsOf(program: string): readonly string[] {
 export function createSyslogProcessor(options: SyslogProcessorOptions): Processor {
   const { log, program = 'logger', socket = system.logSocket } = options;
   return {
-    process: (execution, config, done) => {
-      sendToLogger({ program, socket }, withGap(execution), (failure) => {
+    process: (attempt, config, done) => {
+      sendToLogger({ program, socket }, withGap(attempt), (failure) => {
         if (failure === null) {
-          const kept = isForwarded(config, execution, 'syslog', log);
-          done(kept ? execution.output : encodeText('Output in syslog'));
+          const kept = isForwarded(config, attempt, 'syslog', log);
+          done(kept ? attempt.output : encodeText('Output in syslog'));
           return;
         }
         log.error("the output can't be sent to the system log, so it is stored instead", {
-          job: execution.job,
+          job: attempt.job,
           reason: failure,
         });
-        done(execution.output);
+        done(attempt.output);
       });
     },
   };

@@ -4,7 +4,7 @@ import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/t
 import { isoTime } from '../../src/notifications/notifications.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import type { ProcessedExecution } from './protocol.ts';
+import type { ProcessedAttempt } from './protocol.ts';
 import type { Processor } from './types.ts';
 
 export interface PluginProcessorOptions {
@@ -32,7 +32,7 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
   const logFailure = (job: string, reason: string): void =>
     log.error('a processor failed', { processor: name, job, reason });
   const call = async (
-    execution: ProcessedExecution,
+    execution: ProcessedAttempt,
     config: StringMap,
     done: (output: Uint8Array | null) => void,
   ): Promise<void> => {
@@ -61,7 +61,7 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
       logFailure(job, result.error);
       done(null);
     };
-    // The ID of the execution already identifies the processes of the job itself, so the plugin's processes need a
+    // The ID of the attempt already identifies the processes of the job itself, so the plugin's processes need a
     // different one.
     const id = `${execution.id}:${name}`;
     const outputLimitBytes = Math.max(output.length, outputLimits.outputBytes);
@@ -69,9 +69,9 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
   };
   return {
     timeoutMs: timeoutOf(settings),
-    process: (execution, config, done) => {
-      call(execution, config, done).catch((error: unknown) => {
-        logFailure(execution.job, error instanceof Error ? error.message : String(error));
+    process: (attempt, config, done) => {
+      call(attempt, config, done).catch((error: unknown) => {
+        logFailure(attempt.job, error instanceof Error ? error.message : String(error));
         done(null);
       });
     },

@@ -1,15 +1,15 @@
 import type { StringMap } from '../../src/common/string-map.ts';
-import type { ExecutionId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
+import type { AttemptId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
 import type { MailAccount } from '../../src/notifications/settings.ts';
 import type { Ref } from '../../src/runtime/types.ts';
 
 /** A finished attempt, as it is passed to processors. */
-export interface ProcessedExecution {
-  readonly id: ExecutionId;
+export interface ProcessedAttempt {
+  readonly id: AttemptId;
   readonly job: JobName;
   readonly node: NodeName;
   readonly success: boolean;
-  /** Identifies the launch. All its executions have the same value. */
+  /** Identifies the launch. All its attempts have the same value. */
   readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
@@ -31,7 +31,7 @@ export interface MailSettings {
 export type ProcessorMessage = ProcessorCommand | { readonly type: 'useMailSettings'; readonly settings: MailSettings };
 
 /** Contains the output of a finished attempt. */
-export type ProcessorCommand = ProcessedExecution & {
+export type ProcessorCommand = ProcessedAttempt & {
   readonly type: 'process';
   readonly processors: Readonly<Record<string, StringMap>>;
   readonly answerTo: Ref<ProcessorEvent>;
@@ -42,7 +42,7 @@ export type ProcessorCommand = ProcessedExecution & {
  */
 export type ProcessorEvent = {
   readonly type: 'processed';
-  readonly id: ExecutionId;
+  readonly id: AttemptId;
   readonly output: Uint8Array;
   /** The plugin that has failed or is missing. `output` is then what it should have got. */
   readonly failedProcessor?: string;

@@ -3,7 +3,7 @@ import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
-import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../src/notifications/notifications.ts';
 import type { Message, Outbox } from '../../src/notifications/outbox.ts';
 import { createMails, findSlackTeam, unknownTeam } from '../../src/notifications/outgoing-messages.ts';
@@ -12,7 +12,7 @@ import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/notificat
 import type { Logger } from '../../src/runtime/types.ts';
 import type { Recipient } from '../../src/state/notifications/recipients.ts';
 import { encodeText } from '../../src/state/outputs/outputs.ts';
-import type { MailSettings, ProcessedExecution } from './protocol.ts';
+import type { MailSettings, ProcessedAttempt } from './protocol.ts';
 import { isForwarded, type Processor } from './types.ts';
 
 /** The servers and accounts that processors use to send messages. */
@@ -36,7 +36,7 @@ export interface SendingOptions {
 }
 
 /** Sends a message about a run to a chat. The notifier combines it with other messages about the same problem. */
-export type NotifyChat = (chat: Recipient & { readonly type: 'slackTeam' }, run: NotifiedExecution) => void;
+export type NotifyChat = (chat: Recipient & { readonly type: 'slackTeam' }, run: NotifiedAttempt) => void;
 
 /** The messages that a processor will send, or the reason why it can't send any. */
 type SendPlan =
@@ -49,7 +49,7 @@ type SendPlan =
       readonly note: string | null;
     }
   | { readonly problem: string }
-  /** There is nothing to send for this execution. */
+  /** There is nothing to send for this attempt. */
   | null;
 
 /**
@@ -66,12 +66,12 @@ const POSTPONED_MS = 5_000;
 export function createSendingProcessor(
   name: string,
   { log, outbox }: SendingOptions,
-  plan: (execution: ProcessedExecution, config: StringMap) => SendPlan,
+  plan: (attempt: ProcessedAttempt, config: StringMap) => SendPlan,
 ): Processor {
   return {
-    process: (execution, config, done) => {
-      const { output, job } = execution;
-      const planned = plan(execution, config);
+    process: (attempt, config, done) => {
+      const { output, job } = attempt;
+      const planned = plan(attempt, config);
       if (planned === null || 'problem' in planned) {
         if (planned !== null) log.error("a processor can't be used", { processor: name, job, reason: planned.problem });
         setImmediate(() => done(output));
@@ -108,35 +108,35 @@ const isTrue = (text = ''): boolean => {
 
 const textOf = (output: Uint8Array): string => Buffer.from(output).toString();
 
-/** Successful executions are only reported if `onSuccess` is set. */
-export const isWanted = ({ success }: ProcessedExecution, config: StringMap): boolean =>
+/** Successful attempts are only reported if `onSuccess` is set. */
+export const isWanted = ({ success }: ProcessedAttempt, config: StringMap): boolean =>
   !success || isTrue(config.onSuccess);
 
-export const runOf = (execution: ProcessedExecution): NotifiedExecution => ({
-  id: execution.id,
-  job: execution.job,
-  node: execution.node,
-  runStamp: execution.runStamp,
-  attempt: execution.attempt,
-  startedAtNs: execution.startedAtNs,
-  finishedAtNs: execution.finishedAtNs,
-  outcome: execution.success ? 'success' : 'failed',
-  output: textOf(execution.output),
+export const runOf = (attempt: ProcessedAttempt): NotifiedAttempt => ({
+  id: attempt.id,
+  job: attempt.job,
+  node: attempt.node,
+  runStamp: attempt.runStamp,
+  attempt: attempt.attempt,
+  startedAtNs: attempt.startedAtNs,
+  finishedAtNs: attempt.finishedAtNs,
+  outcome: attempt.success ? 'success' : 'failed',
+  output: textOf(attempt.output),
   executions: [],
 });
 
-const notificationOf = (execution: ProcessedExecution): Notification =>
-  execution.success ? runNotification('success', runOf(execution)) : failureNotification(runOf(execution));
+const notificationOf = (attempt: ProcessedAttempt): Notification =>
+  attempt.success ? runNotification('success', runOf(attempt)) : failureNotification(runOf(attempt));
 
 /** Processors don't know the job's settings, such as its time zone. */
-const labelOf = ({ job: title }: ProcessedExecution): JobLabel => ({ title, times: null });
+const labelOf = ({ job: title }: ProcessedAttempt): JobLabel => ({ title, times: null });
 
 export function createEmailProcessor(options: SendingOptions): Processor {
   const { accounts, senders } = options;
   let settings: MailSettings = { publicUrl: options.publicUrl, defaultMail: accounts.defaultMail };
-  const processor = createSendingProcessor('email', options, (execution, config) => {
+  const processor = createSendingProcessor('email', options, (attempt, config) => {
     const { publicUrl, defaultMail } = settings;
-    if (!isWanted(execution, config)) return null;
+    if (!isWanted(attempt, config)) return null;
     const { provider = '', emails = '' } = config;
     const account = provider === '' ? defaultMail : own(accounts.mail, provider);
     if (account === undefined) {
@@ -145,8 +145,8 @@ export function createEmailProcessor(options: SendingOptions): Processor {
     if (account === null) return { problem: 'no email provider is set, and the node has no --mail-host' };
     if (emails.trim() === '') return { problem: 'no recipients are set: add emails' };
     // As in Dkron, the email contains the whole output.
-    const notification = { ...notificationOf(execution), event: 'output' } as const;
-    const texts = mailTexts(notification, labelOf(execution), { prefix: account.subjectPrefix, publicUrl });
+    const notification = { ...notificationOf(attempt), event: 'output' } as const;
+    const texts = mailTexts(notification, labelOf(attempt), { prefix: account.subjectPrefix, publicUrl });
     return { messages: createMails(emails, texts, account, senders), note: null };
   });
   return {
@@ -159,21 +159,21 @@ export function createEmailProcessor(options: SendingOptions): Processor {
 
 export function createSlackProcessor(options: SendingOptions): Processor {
   const { accounts, notifyChat } = options;
-  return createSendingProcessor('slack', options, (execution, config) => {
-    if (!isWanted(execution, config)) return null;
+  return createSendingProcessor('slack', options, (attempt, config) => {
+    if (!isWanted(attempt, config)) return null;
     const { team = '', channel = '' } = config;
     if (findSlackTeam(accounts.slack, team) === undefined) return { problem: unknownTeam(team) };
-    notifyChat({ type: 'slackTeam', team, channel }, runOf(execution));
+    notifyChat({ type: 'slackTeam', team, channel }, runOf(attempt));
     return null;
   });
 }
 
 export function createFluentProcessor(options: SendingOptions): Processor {
   const { accounts, senders, log } = options;
-  return createSendingProcessor('fluent', options, (execution, config) => {
+  return createSendingProcessor('fluent', options, (attempt, config) => {
     const { fluent } = accounts;
-    const record = { host: execution.node, job_name: execution.job, message: textOf(execution.output) };
-    const note = isForwarded(config, execution, 'fluent', log) ? null : 'Output sent to Fluent';
+    const record = { host: attempt.node, job_name: attempt.job, message: textOf(attempt.output) };
+    const note = isForwarded(config, attempt, 'fluent', log) ? null : 'Output sent to Fluent';
     const address = `fluent ${fluent.host}:${fluent.port}`;
     return { messages: [{ address, send: () => senders.fluent(fluent, record) }], note };
   });
@@ -189,7 +189,7 @@ const defaultElastic: ElasticCluster = {
 
 export function createElasticsearchProcessor(options: SendingOptions): Processor {
   const { accounts, senders, log } = options;
-  return createSendingProcessor('elasticsearch', options, (execution, config) => {
+  return createSendingProcessor('elasticsearch', options, (attempt, config) => {
     const { config: name = '', url = '', index = '' } = config;
     const named = name === '' ? defaultElastic : own(accounts.elastic, name);
     if (named === undefined) {
@@ -197,7 +197,7 @@ export function createElasticsearchProcessor(options: SendingOptions): Processor
     }
     const urls = url === '' ? named.urls : url.split(',').map((each) => each.trim());
     const cluster = { ...named, urls, index: index === '' ? named.index : index };
-    const document = elasticDocument(execution, config);
+    const document = elasticDocument(attempt, config);
     let tries = 0;
     const send = (): Promise<void> => {
       // Each attempt uses a different node of the Elasticsearch cluster.
@@ -205,12 +205,12 @@ export function createElasticsearchProcessor(options: SendingOptions): Processor
       tries += 1;
       return senders.http(elasticMessage(base, cluster, document));
     };
-    const note = isForwarded(config, execution, 'elasticsearch', log) ? null : 'Output sent to Elasticsearch';
+    const note = isForwarded(config, attempt, 'elasticsearch', log) ? null : 'Output sent to Elasticsearch';
     return { messages: [{ address: `elasticsearch ${originOf(urls[0] ?? '')}`, send }], note };
   });
 }
 
-function elasticDocument({ id, job, node, success, output }: ProcessedExecution, config: StringMap): string {
+function elasticDocument({ id, job, node, success, output }: ProcessedAttempt, config: StringMap): string {
   return JSON.stringify({
     '@timestamp': new Date().toISOString(),
     job_name: job,

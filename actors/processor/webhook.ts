@@ -5,23 +5,23 @@ import { originOf } from '../../src/notifications/senders.ts';
 import { headersOf } from '../../src/notifications/settings.ts';
 import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
 import { hidden } from '../../src/state/secrets/job-secrets.ts';
-import type { ProcessedExecution } from './protocol.ts';
+import type { ProcessedAttempt } from './protocol.ts';
 import { createSendingProcessor, isWanted, runOf, type SendingOptions } from './sending.ts';
 import type { Processor } from './types.ts';
 
 /**
- * The processor `webhook` sends a POST request. Its body is JSON with the details of the execution, or the result of
+ * The processor `webhook` sends a POST request. Its body is JSON with the details of the attempt, or the result of
  * the template in `payload`.
  */
 export function createWebhookProcessor(options: SendingOptions): Processor {
-  return createSendingProcessor('webhook', options, (execution, config) => {
-    if (!isWanted(execution, { onSuccess: 'true', ...config })) return null;
+  return createSendingProcessor('webhook', options, (attempt, config) => {
+    if (!isWanted(attempt, { onSuccess: 'true', ...config })) return null;
     const { url = '', forward = 'true' } = config;
     if (!/^https?:\/\/[^/]/.test(url) || !URL.canParse(url))
       return { problem: `its url ${JSON.stringify(hidden(url, 'webhooks'))} is not valid` };
     const problems: string[] = [];
     const given = headersOf(writtenHeaders(config.headers ?? '', problems), (problem) => problems.push(problem));
-    const body = bodyOf(execution, config, problems);
+    const body = bodyOf(attempt, config, problems);
     const [problem] = problems;
     if (problem !== undefined) return { problem };
     const headers = new Map(Object.entries({ 'Content-Type': 'application/json', ...given }));
@@ -45,10 +45,10 @@ function writtenHeaders(json: string, problems: string[]): readonly string[] {
   return [];
 }
 
-function bodyOf(execution: ProcessedExecution, config: StringMap, problems: string[]): string {
+function bodyOf(attempt: ProcessedAttempt, config: StringMap, problems: string[]): string {
   const { payload = '', reporting_node = '' } = config;
-  const { success } = execution;
-  const run = runOf(execution);
+  const { success } = attempt;
+  const run = runOf(attempt);
   const reportingNode = nodeName(reporting_node);
   if (payload === '') {
     const summary = `${success ? 'succeeded' : 'failed'} on ${run.node}`;

@@ -235,7 +235,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
     if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(this.#leadership, this.#zones, nowMs, atMs));
     if (this.#ledTerm !== null) {
-      // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
+      // Attempts are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);
       this.#rewindJobs(nowMs, atMs);
       this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs));

@@ -30,7 +30,7 @@ import type { AppliedCommand, ProposalApplied, StateCommand } from './protocol.t
 import type { VisibleBatch } from './subscribers.ts';
 
 export const limits = {
-  /** How long decoded records are cached. The end of an execution needs the same records as its start. */
+  /** How long decoded records are cached. The end of an attempt needs the same records as its start. */
   keptRecordsMs: 2_000,
   /**
    * Interval at which the state is flushed to disk. After a machine crash, log entries since the last flush are applied
@@ -213,7 +213,7 @@ interface Batch extends VisibleBatch {
 }
 
 /**
- * Maintains the state of the cluster: all jobs, executions and settings.
+ * Maintains the state of the cluster: all jobs, attempts and settings.
  *
  * The log delivers committed commands in the same order to every server. This actor applies them in batches, one
  * transaction per batch, and sends the resulting changes to the scheduler, the dispatcher and the API. All servers

@@ -28,8 +28,8 @@ const filters = {
 const isUrgent = ({ type }: Change): boolean => urgent.has(type);
 const urgent: ReadonlySet<Change['type']> = new Set<Change['type']>([
   'jobSet',
-  'executionOpened',
-  'executionStopping',
+  'attemptOpened',
+  'attemptStopping',
   'workOpened',
   'poolFreed',
   'untaggedSet',
@@ -110,7 +110,7 @@ export class Subscribers {
     if (watch.of === 'texts') {
       const texts = { changes: encodeChanges(changes, entries), jobs: JSON.stringify(jobs) };
       const problems = [...new Set(changes.flatMap((change) => (change.type === 'problemChanged' ? change.id : [])))];
-      const startedAttempts = changes.filter(({ type }) => type === 'executionOpened').length;
+      const startedAttempts = changes.filter(({ type }) => type === 'attemptOpened').length;
       const event: StateTextsChanged = { type: 'stateTold', after, appliedIndex, ...texts, problems, startedAttempts };
       // Sent without delay, because a client may immediately read the changed job from this server, even if another
       // server handled the change.

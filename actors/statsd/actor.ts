@@ -76,7 +76,7 @@ class StatsdActor implements Actor<StatsdCommand> {
   readonly #config: StatsdConfig;
   readonly #ports: StatsdPorts;
   #sent: ReadonlyMap<string, number> = new Map();
-  /** Number of executions that have finished since the last flush, by the name of the metric. */
+  /** Number of attempts that have finished since the last flush, by the name of the metric. */
   readonly #ends = new Map<string, number>();
   #isLeader = false;
   #failures = 0;
@@ -123,7 +123,7 @@ class StatsdActor implements Actor<StatsdCommand> {
   }
 
   #changed(change: Change): void {
-    if (change.type !== 'executionEnded') return;
+    if (change.type !== 'attemptEnded') return;
     const result = change.outcome === 'success' ? 'succeeded' : 'failed';
     const name = `dkron.job.executions_${result}_total{job_name="${change.job}"}`;
     this.#ends.set(name, (this.#ends.get(name) ?? 0) + 1);

@@ -1,8 +1,8 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { type ExecutionId, monoMs, type NodeName } from '../../src/common/units.ts';
+import { type AttemptId, monoMs, type NodeName } from '../../src/common/units.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import type { Actor, ActorDefinition, Context } from '../../src/runtime/types.ts';
-import type { Change, ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../src/state/machine/changes.ts';
 import { subscribeToRuns } from '../state/client.ts';
 import { type Span, spanIdOf, traceIdOf } from './otlp.ts';
 import type { ProcessorRun, TracerCommand } from './protocol.ts';
@@ -44,7 +44,7 @@ const DRAIN_TIMER = 'drain';
 const FAILURES_PER_LINE = 60;
 
 /**
- * Sends a trace span for each finished execution and each processor call, on the leader only. Only one request is sent
+ * Sends a trace span for each finished attempt and each processor call, on the leader only. Only one request is sent
  * at a time. Spans that arrive in the meantime are sent with the next request. If too many are waiting, further spans
  * are dropped and counted as lost.
  */
@@ -53,10 +53,10 @@ class TracerActor implements Actor<TracerCommand> {
   readonly #ports: TracerPorts;
   readonly #waiting: Span[] = [];
   /**
-   * For each running execution, when it was due and what triggered it. If there are too many entries, the oldest are
+   * For each running attempt, when it was due and what triggered it. If there are too many entries, the oldest are
    * dropped.
    */
-  readonly #open = new Map<ExecutionId, Pick<ExecutionStart, 'scheduledAtMs' | 'cause'>>();
+  readonly #open = new Map<AttemptId, Pick<AttemptStart, 'scheduledAtMs' | 'cause'>>();
   #isLeader = false;
   #isSending = false;
   /** True while the node waits because the collector requested a pause. */
@@ -110,20 +110,20 @@ class TracerActor implements Actor<TracerCommand> {
   }
 
   /**
-   * All servers record the start of each execution, not only the leader, because a different server may be the leader
-   * when the execution ends.
+   * All servers record the start of each attempt, not only the leader, because a different server may be the leader
+   * when the attempt ends.
    */
   #changed(change: Change): void {
-    if (change.type === 'executionOpened') {
+    if (change.type === 'attemptOpened') {
       const { id, scheduledAtMs, cause } = change.start;
       this.#open.set(id, { scheduledAtMs, cause });
       const [oldest] = this.#open.keys();
       if (this.#open.size > limits.maxPendingSpans && oldest !== undefined) this.#open.delete(oldest);
     }
-    if (change.type !== 'executionEnded') return;
+    if (change.type !== 'attemptEnded') return;
     const due = this.#open.get(change.id);
     this.#open.delete(change.id);
-    if (this.#isLeader) this.#add(spanOfExecution(change, due));
+    if (this.#isLeader) this.#add(spanOfAttempt(change, due));
   }
 
   #add(span: Span): void {
@@ -187,9 +187,9 @@ class TracerActor implements Actor<TracerCommand> {
   }
 }
 
-function spanOfExecution(
-  ended: Extract<Change, { type: 'executionEnded' }>,
-  due: Pick<ExecutionStart, 'scheduledAtMs' | 'cause'> | undefined,
+function spanOfAttempt(
+  ended: Extract<Change, { type: 'attemptEnded' }>,
+  due: Pick<AttemptStart, 'scheduledAtMs' | 'cause'> | undefined,
 ): Span {
   const { id, job, runStamp, node, attempt, outcome, startedAtNs, finishedAtNs } = ended;
   return {

@@ -2,7 +2,7 @@ import type { JobName, Stamp, WallNs } from '../../src/common/units.ts';
 import type { LeadershipEvent } from '../log/protocol.ts';
 import type { StateEvent } from '../state/protocol.ts';
 
-/** An output processor has handled the output of an execution. */
+/** An output processor has handled the output of an attempt. */
 export interface ProcessorRun {
   readonly type: 'processorRan';
   readonly processor: string;

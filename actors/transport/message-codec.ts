@@ -3,7 +3,7 @@ import { DecodeError, decodePlain, encodePlain, type Plain } from '../../src/enc
 import { type Fields, type Shape, struct, wrong } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
+import { type AttemptStart, startFields } from '../../src/state/machine/changes.ts';
 
 /**
  * Removes the type parameter of a shape, so that different shapes fit into one table. The compiler then no longer
@@ -181,10 +181,10 @@ export class MessageCodec {
 const keyOf = (to: string, type: string): string => `${to}/${type}`;
 
 const WITH_PARAMS = ' with params';
-const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
+const hasValues = ({ params, secrets }: AttemptStart): boolean => params !== undefined || secrets !== undefined;
 
 /** On the wire, the name of the executor has a suffix if there are parameters or secrets. Release 0.6 and later remove it. */
-export const executionStart: Shape<ExecutionStart> = {
+export const attemptStart: Shape<AttemptStart> = {
   write: (start, here) =>
     startFields.write(hasValues(start) ? { ...start, executor: start.executor + WITH_PARAMS } : start, here),
   read(plain, here) {

@@ -26,15 +26,15 @@ import {
   requestedJobs,
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
-import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { MailThread, NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { relayedMessage } from '../../src/outbound/relayed.ts';
 import { zoneOffer } from '../../src/schedule/zone-offer.ts';
 import { inboundRequest } from '../../src/state/inbound/requests.ts';
 import { keptOutput, outputPiece } from '../../src/state/outputs/whole-outputs.ts';
+import { measurements } from '../../src/state/runs/attempts/attempt-result.ts';
 import { ending } from '../../src/state/runs/attempts/endings.ts';
-import { measurements } from '../../src/state/runs/attempts/execution-result.ts';
 import {
-  busyExecution,
+  busyAttempt,
   leaderRequests,
   manualRun,
   outputFields,
@@ -66,7 +66,7 @@ import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
 import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { OriginReply, StateCommand } from '../state/protocol.ts';
-import { executionStart, MessageCodec, type MessageRow, messagesTo, ref } from './message-codec.ts';
+import { attemptStart, MessageCodec, type MessageRow, messagesTo, ref } from './message-codec.ts';
 import type { TransportCommand } from './protocol.ts';
 import { foundingOffer, isBulkRaftMessage, raftMessage } from './raft-messages.ts';
 import type { RelayCommand } from './relay/protocol.ts';
@@ -181,7 +181,7 @@ const handedMessage = variants<HandedMessage>({
     struct({
       channel: oneOf('mail-host', 'webhook-endpoint', 'pre-webhook-endpoint', 'cronitor-endpoint'),
       ownerEmail: text(),
-      run: struct<NotifiedExecution>({
+      run: struct<NotifiedAttempt>({
         ...runState,
         id: text(),
         job: text(),
@@ -303,7 +303,7 @@ export const messageRows: readonly MessageRow[] = [
     },
     toAgents,
   ),
-  toExecutor(11, 'start', { term: count(), start: executionStart, ...formerWait, receipt: later(receipt) }, toAgents),
+  toExecutor(11, 'start', { term: count(), start: attemptStart, ...formerWait, receipt: later(receipt) }, toAgents),
   toExecutor(12, 'stopExecution', leaderRequests.stopExecution, toAgents),
   toExecutor(13, 'committed', leaderRequests.committed, toAgents),
   toExecutor(14, 'leaseGranted', leaderRequests.leaseGranted, toAgents),
@@ -321,7 +321,7 @@ export const messageRows: readonly MessageRow[] = [
   toDispatcher(36, 'attachRefused', refusedAttach, ofExecutors),
 
   // Code 40 was used by a removed message.
-  toDispatcher(41, 'listBusy', {}, { reply: listOf(busyExecution) }),
+  toDispatcher(41, 'listBusy', {}, { reply: listOf(busyAttempt) }),
   toDispatcher(47, 'takeOver', { clusterId: text() }, { reply: takeOverReport }),
   toDispatcher(48, 'listRefusing', {}, { reply: listOf(refusingNode) }),
   toDispatcher(42, 'followOutput', { id: text(), watcher: ref() }),

@@ -28,7 +28,7 @@ export type TransportCommand =
 export type UplinkCommand =
   | Carry
   | MembersEvent
-  /** From `executor`: whether it has executions that run, or whose results aren't committed yet. */
+  /** From `executor`: whether it has attempts that run, or whose results aren't committed yet. */
   | { readonly type: 'workChanged'; readonly hasWork: boolean };
 
 export type LinkEvent =

@@ -3,7 +3,7 @@ import { dayZones } from '../../actors/state/day-zones.ts';
 import { assert } from '../../src/common/assert.ts';
 import { epoch, jobName, type LogIndex, nodeName, type WallMs, wallMs, wallNsOf } from '../../src/common/units.ts';
 import { applyCommand } from '../../src/state/machine/apply.ts';
-import type { Change, ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../src/state/machine/changes.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { rowOf } from '../../src/state/machine/log-entries.ts';
@@ -90,11 +90,11 @@ class OfflineState {
     return { atMs, job, id };
   }
 
-  #start(runs: readonly PlannedRunRef[], nowMs: WallMs): readonly ExecutionStart[] {
+  #start(runs: readonly PlannedRunRef[], nowMs: WallMs): readonly AttemptStart[] {
     const nowNs = wallNsOf(nowMs);
     const targets = [{ node, epoch: epoch(1) }];
     const assigned = this.#apply({ type: 'startPlannedRuns', nowNs, runs: runs.map((run) => ({ ...run, targets })) });
-    return assigned.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+    return assigned.flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
   }
 
   #apply(command: Command): readonly Change[] {

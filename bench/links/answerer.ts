@@ -1,7 +1,7 @@
 import type { DispatcherCommand } from '../../actors/dispatcher/protocol.ts';
 import type { ExecutorCommand } from '../../actors/executor/protocol.ts';
 import { assert } from '../../src/common/assert.ts';
-import { type ExecutionId, wallNs } from '../../src/common/units.ts';
+import { type AttemptId, wallNs } from '../../src/common/units.ts';
 import type { ActorDefinition } from '../../src/runtime/types.ts';
 import { itemsPerReceipt } from '../mailbox/window.ts';
 import { caller } from './names.ts';
@@ -26,7 +26,7 @@ export const definition: ActorDefinition<ExecutorCommand | DispatcherCommand, nu
         assert(message.id === String(expected), 'messages arrive once and in order');
         expected += 1;
         if (expected % itemsPerReceipt !== 0) return;
-        const id = String(expected) as ExecutionId;
+        const id = String(expected) as AttemptId;
         context.send(caller, { type: 'startAcknowledged', id, startedAtNs: wallNs(0n) });
       },
     };

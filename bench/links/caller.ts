@@ -1,8 +1,8 @@
 import type { DispatcherCommand } from '../../actors/dispatcher/protocol.ts';
 import { assert } from '../../src/common/assert.ts';
-import type { ExecutionId } from '../../src/common/units.ts';
+import type { AttemptId } from '../../src/common/units.ts';
 import type { Actor, ActorDefinition, Context, ReplyToken } from '../../src/runtime/types.ts';
-import type { BusyExecution } from '../../src/state/runs/attempts/node-messages.ts';
+import type { BusyAttempt } from '../../src/state/runs/attempts/node-messages.ts';
 import { itemsPerTurn, itemsUnderWay } from '../mailbox/window.ts';
 import { asked, numbered } from './names.ts';
 import type { CallerCommand } from './protocol.ts';
@@ -53,7 +53,7 @@ class Caller implements Actor<Accepts> {
     const limit = Math.min(this.#end, this.#received + itemsUnderWay);
     const until = Math.min(limit, this.#sent + itemsPerTurn);
     for (; this.#sent < until; this.#sent += 1) {
-      this.#context.send(numbered, { type: 'watchOutput', id: String(this.#sent) as ExecutionId });
+      this.#context.send(numbered, { type: 'watchOutput', id: String(this.#sent) as AttemptId });
     }
     this.#willSend = this.#sent < limit;
     if (this.#willSend) this.#context.enter(() => this.#sendSome());
@@ -65,7 +65,7 @@ class Caller implements Actor<Accepts> {
       return;
     }
     const askedAt = performance.now();
-    this.#context.ask<DispatcherCommand, readonly BusyExecution[]>(asked, { type: 'listBusy' }, askMs, (outcome) => {
+    this.#context.ask<DispatcherCommand, readonly BusyAttempt[]>(asked, { type: 'listBusy' }, askMs, (outcome) => {
       assert(outcome.ok && outcome.reply.length === 0, 'the other node returns an empty list');
       latenciesMs.push(performance.now() - askedAt);
       this.#ask(count, latenciesMs);

@@ -6,7 +6,7 @@ import { decodeJob, submittedJob } from '../../src/state/jobs/definition/job-jso
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { SubmittedJob } from '../../src/state/jobs/records.ts';
 import { applyCommand } from '../../src/state/machine/apply.ts';
-import type { Change, ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../src/state/machine/changes.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
@@ -103,7 +103,7 @@ class NightWriter {
         next,
       }));
       const changes = this.#apply([{ type: 'launch', nowNs: wallNsOf(startMs), items }]);
-      const starts = changes.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+      const starts = changes.flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
       assert(starts.length === group.length, 'all jobs must start');
       const results = starts.map((start) => resultOf(start, startMs, hour === this.#night.hours));
       this.#apply([{ type: 'finish', nowNs: wallNsOf(wallMs(startMs + DURATION_MS)), items: results }]);
@@ -128,7 +128,7 @@ class NightWriter {
   }
 }
 
-function resultOf({ job, stamp, node }: ExecutionStart, startMs: number, hasFailed: boolean): FinishItem {
+function resultOf({ job, stamp, node }: AttemptStart, startMs: number, hasFailed: boolean): FinishItem {
   const endMs = wallMs(startMs + DURATION_MS);
   const times = { startedAtNs: wallNsOf(wallMs(startMs)), finishedAtNs: wallNsOf(endMs), retryAtMs: endMs };
   const output = new TextEncoder().encode(hasFailed ? 'the database is not available\n' : '{"invoices":3}\n');

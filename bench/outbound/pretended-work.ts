@@ -1,4 +1,4 @@
-import type { ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
+import type { Executor, ExecutorResult } from '../../src/state/jobs/executors.ts';
 import type { Prng } from '../support/prng.ts';
 import type { AgentEvent, Work } from './protocol.ts';
 
@@ -9,7 +9,7 @@ const errors = [
 ] as const;
 const verbs = ['rotated', 'checked', 'synced', 'skipped', 'uploaded'] as const;
 
-type Ending = Omit<ExecutionResult, 'output' | 'droppedBytes'>;
+type Ending = Omit<ExecutorResult, 'output' | 'droppedBytes'>;
 
 const succeeded: Ending = { success: true, error: '', exitCode: 0 };
 const failed: Ending = { success: false, error: 'exit status 1', exitCode: 1 };

@@ -50,13 +50,13 @@ const commandsFor = ({ jobs }: Night): readonly (readonly [words: string, expect
 function pagesFor(problem: string): Readonly<Record<string, readonly string[]>> {
   const period = `from=${new Date(Date.now() - 86_400_000).toISOString()}&to=${new Date().toISOString()}`;
   const counts = ['status=failed', 'status=success', 'disabled=true', 'not_repeated=true'];
-  const unrepeated = 'not-repeated-runs?limit=5';
+  const notDone = 'not-repeated-runs?limit=5';
   return {
     Jobs: ['jobs?_start=0&_end=100&runs=20', ...counts.map((filter) => `jobs?${filter}&_end=0`), 'problems?_end=0'],
-    Runs: [`runs/summary?${period}`, `runs?${period}&_end=50`, unrepeated, 'queues'],
-    Problems: ['problems', 'resolved-problems', unrepeated, 'queues'],
+    Runs: [`runs/summary?${period}`, `runs?${period}&_end=50`, notDone, 'queues'],
+    Problems: ['problems', 'resolved-problems', notDone, 'queues'],
     'of a problem': [`problems/${problem}`],
-    'of a job': [`jobs/${job}`, `executions?job=${job}`, `problems?job=${job}`, `${unrepeated}&job=${job}`],
+    'of a job': [`jobs/${job}`, `executions?job=${job}`, `problems?job=${job}`, `${notDone}&job=${job}`],
     'of a job, its 400 days': [`jobs/${job}/days`],
   };
 }

@@ -82,15 +82,15 @@ export async function createAhead(
 const retentionWithinMs = 30_000;
 const retentionPollMs = 200;
 
-/** Waits until the server stores at most this number of executions of the job. Throws if it doesn't delete the others. */
+/** Waits until the server stores at most this number of attempts of the job. Throws if it doesn't delete the others. */
 export async function untilStoredAtMost(pool: Pool, job: string, maxStored: number): Promise<void> {
   const deadline = performance.now() + retentionWithinMs;
   for (;;) {
     const { body } = await ask(pool, { method: 'GET', path: `/v1/jobs/${job}/executions`, status: 200 });
-    const executions: readonly unknown[] = JSON.parse(body);
-    if (executions.length <= maxStored) return;
+    const attempts: readonly unknown[] = JSON.parse(body);
+    if (attempts.length <= maxStored) return;
     if (performance.now() > deadline) {
-      throw new Error(`${job} has ${executions.length} executions, but retention should leave at most ${maxStored}`);
+      throw new Error(`${job} has ${attempts.length} executions, but retention should leave at most ${maxStored}`);
     }
     await pause(retentionPollMs);
   }

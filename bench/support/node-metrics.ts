@@ -2,10 +2,10 @@ import type { Pool } from 'undici';
 import { ask } from './http.ts';
 
 export interface NodeMetrics {
-  /** Number of executions since the start of the node. */
+  /** Number of attempts since the start of the node. */
   readonly started: number;
   readonly running: number;
-  /** Number of lost executions. */
+  /** Number of lost attempts. */
   readonly lost: number;
 }
 

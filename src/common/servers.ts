@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 
 export const limits = {
-  /** Maximum length of a node name, in bytes. It is part of execution ids and of storage keys. */
+  /** Maximum length of a node name, in bytes. It is part of attempt ids and of storage keys. */
   nodeNameBytes: 128,
 } as const;
 

@@ -18,7 +18,7 @@ export type NodeName = Brand<string, 'NodeName'>;
 /** Name of a job, which identifies it. */
 export type JobName = Brand<string, 'JobName'>;
 /** Unique id of an execution in Dkron's format: `<stamp>-<node>`. */
-export type ExecutionId = Brand<string, 'ExecutionId'>;
+export type AttemptId = Brand<string, 'AttemptId'>;
 /** Unique id of a run: a 19-digit integer, which Dkron calls `group`. */
 export type Stamp = Brand<bigint, 'Stamp'>;
 
@@ -48,10 +48,10 @@ export function stampOfText(id: string): Stamp | null {
 }
 
 /** Builds an execution id in Dkron's format: `<stamp>-<node>`. */
-export const executionId = (at: Stamp, node: NodeName): ExecutionId => `${at}-${node}` as ExecutionId;
-/** Returns the stamp in an execution id, which is the unique number before the node's name. */
-export const stampOf = (id: ExecutionId): Stamp => stamp(BigInt(id.slice(0, id.indexOf('-'))));
-export const nodeOf = (id: ExecutionId): NodeName => nodeName(id.slice(id.indexOf('-') + 1));
+export const attemptIdOf = (at: Stamp, node: NodeName): AttemptId => `${at}-${node}` as AttemptId;
+/** Returns the stamp in an attempt id, which is the unique number before the node's name. */
+export const stampOf = (id: AttemptId): Stamp => stamp(BigInt(id.slice(0, id.indexOf('-'))));
+export const nodeOf = (id: AttemptId): NodeName => nodeName(id.slice(id.indexOf('-') + 1));
 
 /** Converts nanoseconds to milliseconds, rounded down. */
 export const wallMsOf = (at: WallNs): WallMs => wallMs(Number(at / 1_000_000n));

@@ -147,7 +147,7 @@ export interface AgentConfig {
   /** Total size and maximum age of the outputs that the node keeps in files, because they exceed `outputLimitBytes`. */
   readonly wholeOutputBytes: number;
   readonly wholeOutputMs: number;
-  /** Maximum number of concurrent executions on this node. 0 for no limit. */
+  /** Maximum number of concurrent attempts on this node. 0 for no limit. */
   readonly maxExecutions: number;
   readonly httpConnectionsPerHost: number;
   readonly stopGraceMs: number;

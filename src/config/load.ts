@@ -232,8 +232,8 @@ class ConfigReader {
       outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
       wholeOutputBytes: this.#integer('whole-output-mib', 0, 1_000_000) * 2 ** 20,
       wholeOutputMs: this.#integer('whole-output-days', 1, 3_650) * 86_400_000,
-      maxExecutions: this.#integer('max-executions', 0, nodeLimits.executionsPerWorker),
-      httpConnectionsPerHost: this.#integer('http-connections-per-host', 1, nodeLimits.executionsPerWorker),
+      maxExecutions: this.#integer('max-executions', 0, nodeLimits.attemptsPerWorker),
+      httpConnectionsPerHost: this.#integer('http-connections-per-host', 1, nodeLimits.attemptsPerWorker),
       stopGraceMs: settings.durationMs('stop-grace'),
       drainTimeoutMs: settings.durationMs('drain-timeout'),
       executors: readPlugins(this.#file, 'executors', this.#problems),
@@ -289,7 +289,7 @@ class ConfigReader {
   }
 
   /**
-   * Returns the name under which this data directory was last used. The node keeps this name, because executions are
+   * Returns the name under which this data directory was last used. The node keeps this name, because attempts are
    * assigned to nodes by name. Empty if there is no previous name.
    */
   #keptName(): string {

@@ -1,9 +1,9 @@
 import type { StringMap } from '../common/string-map.ts';
 import { largestExitCodes, parseSuccessCodes } from '../state/jobs/definition/shell-config.ts';
-import type { ExecutionResult } from '../state/jobs/executors.ts';
+import type { ExecutorResult } from '../state/jobs/executors.ts';
 
 /** Applies `nothing_to_do_codes` and `no_retry_codes`. For HTTP jobs, the latter are statuses. */
-export function withMeaningOfExitCode(result: ExecutionResult, config: StringMap): ExecutionResult {
+export function withMeaningOfExitCode(result: ExecutorResult, config: StringMap): ExecutorResult {
   const { exitCode, shellCode, way } = result;
   const isIn = (code: number | undefined, text = ''): boolean => {
     const parsed = code === undefined || text === '' ? null : parseSuccessCodes(text, largestExitCodes.windows);

@@ -1,5 +1,5 @@
 import type { Timers } from '../platform/timers.ts';
-import { executionLimits } from './limits.ts';
+import { attemptLimits } from './limits.ts';
 
 const limits = {
   /** Longest time that output is read after the end of its program, because a daemon may write forever. */
@@ -28,7 +28,7 @@ export class OutputDrain {
   /** Called when the program has ended. Calls `giveUp` when nothing has arrived for `outputDrainMs`. */
   begin(giveUp: () => void, leftMs: number = limits.maxOutputDrainMs): void {
     if (this.#isCancelled) return;
-    const pauseMs = executionLimits.outputDrainMs;
+    const pauseMs = attemptLimits.outputDrainMs;
     const check = (): void => {
       if (this.#hasOutput && leftMs > pauseMs) this.begin(giveUp, leftMs - pauseMs);
       else if (!this.#isCancelled) giveUp();

@@ -1,7 +1,7 @@
 import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { TailBuffer } from '../common/tail-buffer.ts';
-import type { ExecutionEvents, ExecutionResult } from '../state/jobs/executors.ts';
+import type { AttemptEvents, ExecutorResult } from '../state/jobs/executors.ts';
 import { outputLimits } from '../state/outputs/limits.ts';
 import { encodeText } from '../state/outputs/outputs.ts';
 import { CHECKED_BYTES, type OutputQuota, spareBytes, WholeOutputs } from './whole-outputs.ts';
@@ -29,7 +29,7 @@ interface WholeOutputOrder {
   readonly storedBytes: number;
 }
 
-export interface RecordedEvents extends ExecutionEvents {
+export interface RecordedEvents extends AttemptEvents {
   /** Closes the files of an attempt that won't end in this process. */
   abandon(): void;
 }
@@ -47,7 +47,7 @@ interface Recording {
  */
 export function recordOutput(
   { uploadPath, whole }: OutputOrder,
-  events: ExecutionEvents,
+  events: AttemptEvents,
   uploadFailed: (error: unknown) => void = () => undefined,
 ): RecordedEvents {
   const recordings = new Set<Recording>();
@@ -91,7 +91,7 @@ export function recordOutput(
   };
 }
 
-const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>
+const lastLine = ({ success, error }: ExecutorResult): Uint8Array =>
   encodeText(success || error === '' ? '' : `[carillon: ${error}]\n`);
 
 /** A file that is created by the first write. */

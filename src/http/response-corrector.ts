@@ -23,7 +23,7 @@ const validHead = new RegExp(
 const controls = /[\x00-\x08\x0a-\x1f\x7f]/g;
 
 /**
- * Corrects invalid responses that Go, curl and browsers accept but undici's parser rejects. Otherwise, the execution
+ * Corrects invalid responses that Go, curl and browsers accept but undici's parser rejects. Otherwise, the attempt
  * would fail, and a retry would repeat a request that the server has already processed.
  *
  * It handles an unexpected `100 Continue`, missing or duplicate carriage returns, folded header lines, spaces in a

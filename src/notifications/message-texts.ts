@@ -5,7 +5,7 @@ import { shorten } from '../state/problems/causes.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { maskPasswords } from '../state/secrets/masked-command.ts';
 import { ownOutputOf } from './failure-reason.ts';
-import type { JobList, Notification, NotifiedExecution } from './notification.ts';
+import type { JobList, Notification, NotifiedAttempt } from './notification.ts';
 import { pageOfProblem } from './problem-titles.ts';
 import { dkronSubjectPrefix } from './settings.ts';
 
@@ -157,7 +157,7 @@ export function shownJobs({ lines, count }: JobList, characters: number): string
 }
 
 /** For example `Started at 02:13 (Europe/Berlin), took 1 min 2 s, attempt 3`. */
-function describeRun({ startedAtNs, finishedAtNs, attempt }: NotifiedExecution, times: LocalTimes): string {
+function describeRun({ startedAtNs, finishedAtNs, attempt }: NotifiedAttempt, times: LocalTimes): string {
   const start = `Started at ${times.at(Number(startedAtNs / 1_000_000n))} (${times.zone.name})`;
   const took = finishedAtNs === 0n ? '' : `, took ${formatDuration(Number((finishedAtNs - startedAtNs) / 1_000_000n))}`;
   return `${start}${took}${attempt === 1 ? '' : `, attempt ${attempt}`}`;

@@ -1,29 +1,26 @@
 import type { JobName, Stamp } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
-import type { ExecutionRecord, ExecutionState } from '../state/runs/records.ts';
+import type { AttemptRecord, AttemptStateName } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
 
-/** An execution with its output. */
-export interface NotifiedExecution
-  extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'measured'>,
+/** An attempt with its output. */
+export interface NotifiedAttempt
+  extends Pick<AttemptRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'measured'>,
     Partial<
-      Pick<
-        ExecutionRecord,
-        'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs' | 'ending' | 'hadNothingToDo'
-      >
+      Pick<AttemptRecord, 'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs' | 'ending' | 'hadNothingToDo'>
     > {
   readonly id: string;
   readonly runStamp: Stamp;
-  readonly outcome: ExecutionState;
+  readonly outcome: AttemptStateName;
   readonly output: string;
   /** Number of bytes that were dropped from the beginning of the output, because it was too long. Defaults to 0. */
   readonly droppedBytes?: number;
   /** Whether the run had a different command or environment than the job. */
   readonly isTrial?: boolean;
-  /** Whether the execution was recorded as lost before its node reported that it has succeeded. */
+  /** Whether the attempt was recorded as lost before its node reported that it has succeeded. */
   readonly isCorrected?: boolean;
-  /** All stored executions of the same run, including this one. */
-  readonly executions: readonly Pick<NotifiedExecution, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+  /** All stored attempts of the same run, including this one. */
+  readonly executions: readonly Pick<NotifiedAttempt, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
 }
 
 type TellTime = (phrase: (times: LocalTimes) => string) => string;
@@ -52,8 +49,8 @@ export interface Notification {
   readonly undoneInputs?: readonly string[];
   /** The output of the job. */
   readonly output: string;
-  /** The execution that the event is about, or null if there is none. */
-  readonly run: NotifiedExecution | null;
+  /** The attempt that the event is about, or null if there is none. */
+  readonly run: NotifiedAttempt | null;
   /** If the event belongs to no problem, messages to people with the same key are combined. */
   readonly cause?: { readonly key: string; readonly title: string };
   /** The IDs of the problems that the message is about. */

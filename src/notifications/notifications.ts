@@ -11,7 +11,7 @@ import { formatDuration, type LocalTimes } from '../state/schedules/local-time.t
 import { describeFailure } from './ending-texts.ts';
 import { endingOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
-import type { Notification, NotifiedExecution } from './notification.ts';
+import type { Notification, NotifiedAttempt } from './notification.ts';
 import { pageOfProblem, titleOfCause } from './problem-titles.ts';
 import type { TemplateData } from './template.ts';
 
@@ -21,7 +21,7 @@ export const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596
 /**
  * Returns the variables for notification templates, such as `.Report` and `.JobName`. They are formatted like in Dkron.
  */
-export function templateData(run: NotifiedExecution, reportingNode: NodeName): TemplateData {
+export function templateData(run: NotifiedAttempt, reportingNode: NodeName): TemplateData {
   const [startTime, finishedAt] = [timeOf(run.startedAtNs), timeOf(run.finishedAtNs)];
   const success = run.outcome === 'success';
   const members = run.executions.map(
@@ -31,7 +31,7 @@ export function templateData(run: NotifiedExecution, reportingNode: NodeName): T
   );
   const report =
     `Executed: ${run.job}\nReporting node: ${reportingNode}\nStart time: ${startTime}\nEnd time: ${finishedAt}\n` +
-    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nExecution group: ${run.runStamp}\n${members.join('')}`;
+    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nAttempt group: ${run.runStamp}\n${members.join('')}`;
   return {
     Report: report,
     JobName: run.job,
@@ -47,7 +47,7 @@ export function templateData(run: NotifiedExecution, reportingNode: NodeName): T
 const withReason = (what: string, reason: string): string => (reason === '' ? what : `${what}: ${reason}`);
 
 /** Says what started a run, such as `(by ann) `. Empty if it was the schedule. */
-function triggerOf({ cause, startedBy, scheduledAtMs }: NotifiedExecution, times: LocalTimes): string {
+function triggerOf({ cause, startedBy, scheduledAtMs }: NotifiedAttempt, times: LocalTimes): string {
   if (cause === undefined || scheduledAtMs === undefined) return '';
   const trigger = describeTrigger({ cause, startedBy, scheduledAtMs }, (atMs) => times.at(atMs));
   return trigger === '' ? '' : `(${trigger}) `;
@@ -55,7 +55,7 @@ function triggerOf({ cause, startedBy, scheduledAtMs }: NotifiedExecution, times
 
 /** Says what started a run, and when it ended or, if it hasn't ended, when it started. */
 const atTimeOf =
-  (run: NotifiedExecution) =>
+  (run: NotifiedAttempt) =>
   (times: LocalTimes): string => {
     const { startedAtNs, finishedAtNs } = run;
     const atMs = wallMsOf(finishedAtNs === 0n ? startedAtNs : finishedAtNs);
@@ -72,11 +72,11 @@ interface FailureDetails {
 const REASON_CHARACTERS = 600;
 
 export function failureNotification(
-  run: NotifiedExecution,
+  run: NotifiedAttempt,
   { isAgain = false, others }: FailureDetails = {},
 ): Notification {
   const { job, node, output, outcome } = run;
-  // If the run has only failed because it didn't start on all nodes, it has no failed execution.
+  // If the run has only failed because it didn't start on all nodes, it has no failed attempt.
   const ending = outcome === 'success' ? undefined : endingOf(run);
   const cause = ending && causeOfFailure(job, node, ending);
   const whole = ending === undefined ? '' : describeFailure(ending);
@@ -119,7 +119,7 @@ export const withPause = (notification: Notification, failures: number): Notific
   );
 
 /** Reports a run that a user has stopped, or that a newer run has replaced. */
-export function stoppedNotification(run: NotifiedExecution): Notification {
+export function stoppedNotification(run: NotifiedAttempt): Notification {
   const what = `was stopped${run.stoppedBy === undefined ? '' : ` by ${run.stoppedBy}`}${onNodeOf(run)}`;
   const reason = run.stop === 'replaced' ? 'a newer run has replaced it' : '';
   return {
@@ -132,8 +132,8 @@ export function stoppedNotification(run: NotifiedExecution): Notification {
   };
 }
 
-/** Whether a user has stopped the execution, or a newer run has replaced it. It then neither succeeded nor failed. */
-export const wasStopped = ({ stop = null }: Pick<NotifiedExecution, 'stop'>): boolean => stop !== null;
+/** Whether a user has stopped the attempt, or a newer run has replaced it. It then neither succeeded nor failed. */
+export const wasStopped = ({ stop = null }: Pick<NotifiedAttempt, 'stop'>): boolean => stop !== null;
 
 const summaries = {
   start: 'started',
@@ -142,7 +142,7 @@ const summaries = {
   output: 'wrote output',
 } as const;
 
-export function runNotification(event: keyof typeof summaries, run: NotifiedExecution): Notification {
+export function runNotification(event: keyof typeof summaries, run: NotifiedAttempt): Notification {
   const { job, output, outcome } = run;
   if (run.isCorrected === true) {
     const summary = `was reported as lost, but has succeeded${onNodeOf(run)}`;
@@ -166,7 +166,7 @@ export function runNotification(event: keyof typeof summaries, run: NotifiedExec
 /** A notification that contains no output. */
 const notice = (
   event: ReportedEvent,
-  about: NotifiedExecution | JobName,
+  about: NotifiedAttempt | JobName,
   summary: string,
   headline: Notification['headline'] = () => summary,
 ): Notification => {
@@ -176,29 +176,29 @@ const notice = (
 
 /** Returns a headline such as `has not succeeded since 02:00, for 26h`. Without the time, there is no comma. */
 const sinceHeadline =
-  (what: string, sinceMs: number, duration: string, run: NotifiedExecution | null = null): Notification['headline'] =>
+  (what: string, sinceMs: number, duration: string, run: NotifiedAttempt | null = null): Notification['headline'] =>
   (tell) => {
     const since = tell((times) => `${run === null ? '' : triggerOf(run, times)}since ${times.at(sinceMs)}`);
     return `${what}${since}${since === '' ? '' : ','} ${duration}`;
   };
 
-export function slowNotification(run: NotifiedExecution, after: string): Notification {
+export function slowNotification(run: NotifiedAttempt, after: string): Notification {
   const [what, duration] = [`has been running${onNodeOf(run)}`, `for more than ${after}`];
   return notice('slow', run, `${what} ${duration}`, sinceHeadline(what, wallMsOf(run.startedAtNs), duration, run));
 }
 
-export function memoryNotification(run: NotifiedExecution, usedBytes: number, limit: string): Notification {
+export function memoryNotification(run: NotifiedAttempt, usedBytes: number, limit: string): Notification {
   const megabytes = Math.round(usedBytes / 2 ** 20).toLocaleString('en');
   return notice('memory', run, `used ${megabytes} MB of memory${onNodeOf(run)}, more than ${limit}`);
 }
 
-export function cpuNotification(run: NotifiedExecution, usedMs: number, limit: string): Notification {
+export function cpuNotification(run: NotifiedAttempt, usedMs: number, limit: string): Notification {
   const seconds = Math.round(usedMs / 1_000).toLocaleString('en');
   return notice('cpu', run, `used ${seconds} s of processor time${onNodeOf(run)}, more than ${limit}`);
 }
 
 /** Reports a successful run that took less time than `least`. */
-export const fastNotification = (run: NotifiedExecution, took: string, least: string): Notification =>
+export const fastNotification = (run: NotifiedAttempt, took: string, least: string): Notification =>
   notice('fast', run, `succeeded${onNodeOf(run)} after only ${took}, less than ${least}`);
 
 /** `reason` says why the job has not succeeded. Empty if that isn't known. */
@@ -216,11 +216,11 @@ export const deadlineNotification = (job: JobName, doneBy: string, reason: strin
     withReason(`was not done by ${doneBy}${zone}`, reason),
   );
 
-/** `run`: the execution of a slow run. */
+/** `run`: the attempt of a slow run. */
 export function alarmNotification(
   job: JobName,
   { event, sinceMs, limit, explanation }: JobAlarm,
-  run: NotifiedExecution | null,
+  run: NotifiedAttempt | null,
 ): Notification {
   if (run !== null) return slowNotification(run, limit);
   if (event === 'deadline') return deadlineNotification(job, limit, explanation);

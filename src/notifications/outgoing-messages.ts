@@ -25,7 +25,7 @@ import {
   slackText,
 } from './message-texts.ts';
 import { fillWebhook, messageText, outputEnd, summaryLine } from './named-webhooks.ts';
-import type { Notification, NotifiedExecution } from './notification.ts';
+import type { Notification, NotifiedAttempt } from './notification.ts';
 import { failureNotification, notificationJson, runNotification, templateData, timeOf } from './notifications.ts';
 import { type Message, refuse, SendRefused } from './outbox.ts';
 import { originOf, type Senders } from './senders.ts';
@@ -156,7 +156,7 @@ function withSignature(message: HttpMessage, secret: string, id: string, { secre
 /** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */
 export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName: NodeName): string | null {
   const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
-  const run: NotifiedExecution = {
+  const run: NotifiedAttempt = {
     id: '1-n',
     job: jobName('a'),
     runStamp: stamp(1n),

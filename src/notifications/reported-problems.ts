@@ -1,5 +1,5 @@
 import type { TimeSliced } from '../common/time-slices.ts';
-import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
+import { type AttemptId, attemptIdOf, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
 import {
@@ -14,16 +14,16 @@ import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
 import { plainEnding } from '../state/runs/attempts/endings.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
-import { findExecution } from '../state/runs/history/stored-outcomes.ts';
-import type { ExecutionRecord } from '../state/runs/records.ts';
+import { findAttemptById } from '../state/runs/history/stored-outcomes.ts';
+import type { AttemptRecord } from '../state/runs/records.ts';
 import { reportLimits } from '../state/runs/report/limits.ts';
 import type { TroubledJob } from '../state/runs/report/report.ts';
 import { capital, titleOfCause, titleOfProblem } from './problem-titles.ts';
 
 /** A job in a group. */
 export interface GroupedJob extends TroubledJob {
-  /** The last failed execution. Null if it is no longer stored. */
-  readonly execution: ExecutionId | null;
+  /** The last failed attempt. Null if it is no longer stored. */
+  readonly execution: AttemptId | null;
 }
 
 /** The jobs of a report whose last failed or missed runs belong to the same problem. */
@@ -38,7 +38,7 @@ export interface JobGroup {
 
 type Sources = Pick<StateReads, 'get' | 'scan' | 'run' | 'outputPart'>;
 
-/** Number of jobs whose executions are read in one slice, which takes a few milliseconds. */
+/** Number of jobs whose attempts are read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 10;
 /** Maximum length of an error in a report. Longer ones are cut off. */
 const MAX_ERROR_CHARACTERS = 256;
@@ -54,14 +54,14 @@ export function* groupByProblem(state: Sources, all: readonly TroubledJob[]): Ti
   for (const [read, job] of jobs.entries()) {
     if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
     const { status, job: name, lastMs: dueMs } = job;
-    const record = status === 'missed' ? undefined : findExecution(state, { job: name, dueMs }, true);
+    const record = status === 'missed' ? undefined : findAttemptById(state, { job: name, dueMs }, true);
     const problem = problems.get(job);
     const { key, title } =
       problem === undefined ? describeRun(state, job, record) : { key: problem.id, title: titleIn(status, problem) };
     const error = title?.slice(0, MAX_ERROR_CHARACTERS) ?? null;
     const group = groups.get(`${status} ${key}`) ?? { status, problem: problem?.id ?? null, error, jobs: [] };
     groups.set(`${status} ${key}`, group);
-    const execution = record === undefined ? null : executionId(record.stamp, record.node);
+    const execution = record === undefined ? null : attemptIdOf(record.stamp, record.node);
     group.jobs.push({ ...job, execution, recoveredMs: recoveryOf(state, job) });
   }
   return [...groups.values()];
@@ -135,7 +135,7 @@ function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, 
 function describeRun(
   state: Sources,
   { job, status, reason }: TroubledJob,
-  record: ExecutionRecord | undefined,
+  record: AttemptRecord | undefined,
 ): { readonly key: string; readonly title: string | null } {
   if (status === 'missed' && reason !== undefined && reason.code !== 'not_in_time') {
     const title = capital(explainSkip(reason).text);
@@ -152,6 +152,6 @@ function describeRun(
  * stored, returns its due time. Null if the job has not recovered.
  */
 function recoveryOf(state: Sources, { job, recoveredMs }: TroubledJob): WallMs | null {
-  const record = recoveredMs === null ? undefined : findExecution(state, { job, dueMs: recoveredMs }, false);
+  const record = recoveredMs === null ? undefined : findAttemptById(state, { job, dueMs: recoveredMs }, false);
   return record === undefined ? recoveredMs : wallMsOf(record.finishedAtNs);
 }

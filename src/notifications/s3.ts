@@ -16,7 +16,7 @@ export interface SigningKeys extends S3Credentials {
 const encode = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
 
-/** Returns the URL of the object that contains the output of an execution. */
+/** Returns the URL of the object that contains the output of an attempt. */
 export function outputUrl(
   { endpoint, bucket, isBucketInHost, prefix }: S3Account,
   job: string,

@@ -71,7 +71,7 @@ export const ping = record({
   isRequest: flag,
   /** The number of the request. In a response, that of the latest request received. */
   number: count(),
-  /** From the agent: whether it has executions, so that a broken connection must be noticed soon. */
+  /** From the agent: whether it has attempts, so that a broken connection must be noticed soon. */
   hasWork: flag,
   /** From the server: over how much time the agents spread their return if it fails. */
   spreadMs: count(),

@@ -1,4 +1,4 @@
-import type { ExecutionId, MonoMs, NodeName } from '../common/units.ts';
+import type { AttemptId, MonoMs, NodeName } from '../common/units.ts';
 import { PIECE_BYTES, type Tunnel } from './tunnel.ts';
 
 export const limits = {
@@ -15,13 +15,13 @@ export const limits = {
 /** The window grows while receipts arrive within the first time, and shrinks if they take longer than the second. */
 const FAST_RECEIPT_MS = 500;
 const SLOW_RECEIPT_MS = 1_000;
-/** Up to this much output of an execution is still sent before its result. Followers read more from the stored result. */
+/** Up to this much output of an attempt is still sent before its result. Followers read more from the stored result. */
 const OUTPUT_BEFORE_RESULT_BYTES = 64 << 10;
 
 /** A message that may be large. `live`, `soFar` and `last` are the parts of an output. */
 export interface BulkMessage {
   readonly kind: 'result' | 'live' | 'soFar' | 'last';
-  readonly execution: ExecutionId;
+  readonly execution: AttemptId;
   readonly server: NodeName;
   readonly message: Uint8Array;
 }
@@ -79,10 +79,10 @@ export class Outbox {
     this.#send(nowMs);
   }
 
-  /** Called when the results of these executions are stored, so that repetitions of them aren't needed. */
-  committed(executions: readonly ExecutionId[]): void {
+  /** Called when the results of these attempts are stored, so that repetitions of them aren't needed. */
+  committed(attempts: readonly AttemptId[]): void {
     if (this.#results.length === 0) return;
-    const stored = new Set(executions);
+    const stored = new Set(attempts);
     this.#results = this.#results.filter(({ execution, sentBytes }) => sentBytes > 0 || !stored.has(execution));
   }
 
@@ -94,11 +94,11 @@ export class Outbox {
     return kind === 'result' && (this.#results.some(isSame) || this.#shipments.some(({ last }) => isSame(last)));
   }
 
-  /** Removes the waiting output of an execution. Returns it if it is short enough to be sent before the result. */
-  #takeOutputOf(execution: ExecutionId): readonly Waiting[] {
-    const isOwn = (one: Waiting): boolean => one.execution === execution && one.sentBytes === 0;
+  /** Removes the waiting output of an attempt. Returns it if it is short enough to be sent before the result. */
+  #takeOutputOf(attempt: AttemptId): readonly Waiting[] {
+    const isOwn = (one: Waiting): boolean => one.execution === attempt && one.sentBytes === 0;
     const own = this.#outputs.filter(isOwn);
-    const hasBegun = this.#outputs.some((one) => one.execution === execution && one.sentBytes > 0);
+    const hasBegun = this.#outputs.some((one) => one.execution === attempt && one.sentBytes > 0);
     this.#outputs = this.#outputs.filter((one) => !isOwn(one));
     return hasBegun || sizeOf(own) > OUTPUT_BEFORE_RESULT_BYTES ? [] : own;
   }

@@ -7,7 +7,7 @@ import type { Context } from './types.ts';
  */
 export const exitCodes = {
   ...runtimeExitCodes,
-  /** This node's journal of executions can't be read or written (guarantee P6). */
+  /** This node's journal of attempts can't be read or written (guarantee P6). */
   journalBroken: 74,
   /** A log entry can't be decoded, or the state store failed (guarantee P6). */
   stateBroken: 75,

@@ -51,7 +51,7 @@ export function findUnimportedDkronData(directory: string): string | null {
 }
 
 /**
- * Stores the node's name in its data directory. Executions are assigned to a node by name, so the name must stay the
+ * Stores the node's name in its data directory. Attempts are assigned to a node by name, so the name must stay the
  * same even if the node's container is created again and gets a new host name.
  */
 export const storeNodeName = (directory: string, name: string): void => note(directory, NODE_NAME_FILE, name);
@@ -288,7 +288,7 @@ function create(path: string, holder: Holder, isLocked: boolean): boolean {
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? error.code : null;
     if (code === 'EEXIST') return false;
-    // A node must be able to start even if the disk is full, so that users can delete jobs and executions.
+    // A node must be able to start even if the disk is full, so that users can delete jobs and attempts.
     if (isLocked && isLackOfSpace(error)) return true;
     throw new DataDirectoryError(`${path} can't be written: ${reasonOf(error)}; check --data-dir`);
   }

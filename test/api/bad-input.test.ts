@@ -137,8 +137,8 @@ describe('a job with unusual strings', () => {
     expect((await node.create(definition({ name: 'nulrun', executor_config: config }))).status).toBe(201);
     const run = await node.ask({ method: 'POST', path: '/v1/jobs/nulrun/run?wait' });
     expect(run.status).toBe(200);
-    const executions = await node.ask({ method: 'GET', path: '/v1/jobs/nulrun/executions' });
-    expect(executions.text).toContain('"success":false');
+    const attempts = await node.ask({ method: 'GET', path: '/v1/jobs/nulrun/executions' });
+    expect(attempts.text).toContain('"success":false');
     await remove('nulrun');
   });
 });
@@ -230,8 +230,8 @@ describe('an API request with an unusual name or path', () => {
     async (_shown, query) => {
       const list = await node.ask({ method: 'GET', path: `/v1/jobs?${query}` });
       expect([200, 400]).toContain(list.status);
-      const executions = await node.ask({ method: 'GET', path: `/v1/jobs/keeper/executions?${query}` });
-      expect([200, 400]).toContain(executions.status);
+      const attempts = await node.ask({ method: 'GET', path: `/v1/jobs/keeper/executions?${query}` });
+      expect([200, 400]).toContain(attempts.status);
     },
   );
 });

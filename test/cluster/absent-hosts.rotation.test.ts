@@ -112,9 +112,9 @@ it('each due time runs once on each host or is listed, and one rerun does the re
   await untilMoreRuns('away', 5);
 
   await ask('POST', '/v1/schedule-pauses', { until: '1h', on_resume: 'skip' });
-  const executions = () => ask<readonly Execution[]>('GET', '/v1/executions?job=collect&_end=10000');
+  const attempts = () => ask<readonly Execution[]>('GET', '/v1/executions?job=collect&_end=10000');
   const untilIdle = (): Promise<unknown> =>
-    waitUntil(async () => (await executions()).every(({ state }) => state !== 'running' && state !== 'waiting'), {
+    waitUntil(async () => (await attempts()).every(({ state }) => state !== 'running' && state !== 'waiting'), {
       what: 'all runs have ended',
       deadlineMs: 120_000,
       intervalMs: 500,
@@ -139,7 +139,7 @@ it('each due time runs once on each host or is listed, and one rerun does the re
   });
   for (const host of hosts) expect(timesOn(host).toSorted(), host).toEqual(dueTimes.toSorted());
 
-  const succeeded = (await executions()).filter(({ state }) => state === 'succeeded');
+  const succeeded = (await attempts()).filter(({ state }) => state === 'succeeded');
   expect(succeeded).toHaveLength(hosts.length * dueTimes.length);
   expect(succeeded.filter(({ late_end: late }) => late === 'success').map((one) => one.node_name)).toEqual(['away']);
   const leader = await leaderOf(servers);

@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { executionId } from '../../src/common/units.ts';
+import { attemptIdOf } from '../../src/common/units.ts';
 import { type BackupHeader, decodeFrame, FrameParser } from '../../src/state/backups/backup.ts';
 import { jobJson } from '../../src/state/jobs/definition/job-json.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../src/state/runs/records.ts';
 import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -30,13 +30,13 @@ async function carillon(node: NodeProcess, ...args: string[]): Promise<{ code: n
 interface Saved {
   readonly header: BackupHeader;
   readonly jobs: ReadonlyMap<string, JobRecord>;
-  readonly executions: ReadonlyMap<string, { readonly record: ExecutionRecord; readonly output: string }>;
+  readonly executions: ReadonlyMap<string, { readonly record: AttemptRecord; readonly output: string }>;
 }
 
 function readBackup(file: string): Saved {
   const parser = new FrameParser();
   const jobs = new Map<string, JobRecord>();
-  const executions = new Map<string, { record: ExecutionRecord; output: string }>();
+  const executions = new Map<string, { record: AttemptRecord; output: string }>();
   let header: BackupHeader | null = null;
   for (const frame of parser.push(readFileSync(file))) {
     const saved = decodeFrame(frame);
@@ -44,7 +44,7 @@ function readBackup(file: string): Saved {
     else if (saved.type === 'job') jobs.set(saved.job.name, saved.job);
     else if (saved.type === 'execution') {
       const { record, output } = saved;
-      executions.set(`${record.job} ${executionId(record.stamp, record.node)}`, {
+      executions.set(`${record.job} ${attemptIdOf(record.stamp, record.node)}`, {
         record,
         output: Buffer.from(output).toString(),
       });
@@ -75,7 +75,7 @@ async function writeInTurn(node: NodeProcess, until: () => boolean): Promise<num
   return round;
 }
 
-/** Counts the ended executions of a job by outcome. `after`: only those with a later stamp. */
+/** Counts the ended attempts of a job by outcome. `after`: only those with a later stamp. */
 function endsOf(saved: Saved, job: string, after = 0n): { success: number; failed: number } {
   const ends = { success: 0, failed: 0 };
   for (const { record } of saved.executions.values()) {
@@ -145,7 +145,7 @@ describe('a backup', () => {
         for (const [name, job] of saved.jobs) {
           const there = restored.jobs.get(name) as JobRecord;
           expect(definitionOf(there)).toEqual(definitionOf(job));
-          // The restored jobs are already running again. Their new executions have later stamps, and are subtracted
+          // The restored jobs are already running again. Their new attempts have later stamps, and are subtracted
           // here.
           const since = endsOf(restored, name, lastStamp);
           expect([name, there.successCount - since.success, there.errorCount - since.failed]).toEqual([

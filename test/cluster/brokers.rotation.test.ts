@@ -10,7 +10,7 @@ import { connect as connectToRabbit } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClientExecutors } from '../../src/executors/brokers/executor.ts';
 import { withBrokerDefaults } from '../../src/state/jobs/definition/broker-config.ts';
-import type { ClientKind, ExecutionResult } from '../../src/state/jobs/executors.ts';
+import type { ClientKind, ExecutorResult } from '../../src/state/jobs/executors.ts';
 import { record } from '../support/api/client-calls.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { needs, needsFeature } from '../support/processes/programs.ts';
@@ -31,11 +31,11 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 const user = 'ann';
 const password = 'f0und3r';
 
-/** Runs an execution with the clients in the bundle, as an installed node does. */
-async function runBundled(kind: ClientKind, config: Record<string, string>, variables = {}): Promise<ExecutionResult> {
+/** Runs an attempt with the clients in the bundle, as an installed node does. */
+async function runBundled(kind: ClientKind, config: Record<string, string>, variables = {}): Promise<ExecutorResult> {
   const program = new URL('../../dist/bundle/src/executors/brokers/runner.js', import.meta.url);
   const executor = createClientExecutors(program, { ...process.env, ...variables })[kind];
-  const result = await new Promise<ExecutionResult>((ended) => {
+  const result = await new Promise<ExecutorResult>((ended) => {
     const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
     executor.start({ ...request, config }, { output: () => undefined, ended });
   });
@@ -43,7 +43,7 @@ async function runBundled(kind: ClientKind, config: Record<string, string>, vari
   return result;
 }
 
-/** Runs an execution with the settings that a server would send. */
+/** Runs an attempt with the settings that a server would send. */
 const recordWithDefaults = (executor: ClientKind, executorConfig: Record<string, string>): Promise<string> =>
   record(executor, withBrokerDefaults({ executor, executorConfig }).executorConfig);
 

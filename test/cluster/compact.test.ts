@@ -11,7 +11,7 @@ const threadsOf = ({ pid }: NodeProcess): number => readdirSync(`/proc/${pid}/ta
 describe('a node with --threads=grouped', { timeout: 90_000 }, () => {
   const flags = ['--threads=grouped'];
 
-  it('a node whose actors share threads keeps its jobs and executions after a stop and after kill -9', async () => {
+  it('a node whose actors share threads keeps its jobs and attempts after a stop and after kill -9', async () => {
     await withNode({ flags }, async (node) => {
       const dkron = new DkronClient(node);
       await dkron.create({ name: 'tick', schedule: '@every 1s', executor_config: { command: 'date' } });

@@ -72,8 +72,8 @@ it('docker-compose.yml starts three servers and two agents that run a job', {
     const config = { executor_config: { command: 'hostname' }, tags: { kind: 'worker' } };
     const dkron = new DkronClient(clientOf('server3'));
     await dkron.create({ name: 'job', schedule: '@every 1s', ...config });
-    await dkron.untilExecutions('job', 'both agents have run it', (executions) => {
-      const nodes = executions.filter(({ success }) => success).map(({ id }) => id.slice(id.indexOf('-') + 1));
+    await dkron.untilAttempts('job', 'both agents have run it', (attempts) => {
+      const nodes = attempts.filter(({ success }) => success).map(({ id }) => id.slice(id.indexOf('-') + 1));
       return [...new Set(nodes)].sort().join() === 'agent1,agent2';
     });
   } finally {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { createContainerExecutor, limits } from '../../src/executors/container/executor.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
-import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
+import type { AttemptHandle, Executor, ExecutorResult } from '../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../support/fakes/held-timers.ts';
 import { places } from '../support/processes/kept-executor.ts';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
@@ -38,8 +38,8 @@ describe.skipIf(why !== '').each(sampleOf(places))(
     });
 
     interface Running {
-      readonly handle: ExecutionHandle;
-      readonly result: Promise<ExecutionResult & { readonly text: string }>;
+      readonly handle: AttemptHandle;
+      readonly result: Promise<ExecutorResult & { readonly text: string }>;
       /** Resolves when the output contains this text. */
       readonly wrote: (text: string) => Promise<void>;
     }
@@ -56,9 +56,9 @@ describe.skipIf(why !== '').each(sampleOf(places))(
       };
       let written = '';
       const awaited = new Map<string, () => void>();
-      let handle: ExecutionHandle | null = null;
-      const result = new Promise<ExecutionResult & { readonly text: string }>((resolve) => {
-        const ended = (one: ExecutionResult): void => resolve({ ...one, text: Buffer.from(one.output).toString() });
+      let handle: AttemptHandle | null = null;
+      const result = new Promise<ExecutorResult & { readonly text: string }>((resolve) => {
+        const ended = (one: ExecutorResult): void => resolve({ ...one, text: Buffer.from(one.output).toString() });
         const output = (chunk: Uint8Array): void => {
           written += Buffer.from(chunk).toString();
           for (const [text, done] of awaited) if (written.includes(text)) done();
@@ -195,7 +195,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
         error: '',
         text: 'on\n\n[carillon: the container engine was unavailable: some output may be missing]\n',
       });
-      // The container of the failed execution is removed when the engine is available again.
+      // The container of the failed attempt is removed when the engine is available again.
       await waitUntil(
         () => {
           abandoned!.timers.fire(limits.engineRetryMs);
@@ -218,7 +218,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
         await node.kill();
         expect(up()).toBe(2);
         await node.boot();
-        // The execution must not be recorded as lost before its container was removed.
+        // The attempt must not be recorded as lost before its container was removed.
         await waitUntil(async () => (await dkron.executions('bell')).every((one) => !isRunning(one)), {
           what: 'the execution is recorded as lost',
         });

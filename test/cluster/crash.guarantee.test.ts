@@ -26,7 +26,7 @@ describe('a node killed with kill -9 while a job runs', needsProc, () => {
     'echo started; sleep 304',
   ].join(' ');
 
-  it("kills the job's processes after its restart and records the execution as lost", { timeout: 90_000 }, async () => {
+  it("kills the job's processes after its restart and records the attempt as lost", { timeout: 90_000 }, async () => {
     const marker = `CARILLON_TEST_FAMILY=${randomUUID()}`;
     try {
       await withNode({}, async (node) => {
@@ -47,10 +47,10 @@ describe('a node killed with kill -9 while a job runs', needsProc, () => {
           what: 'no process of the job is left',
           seen: () => String(processesWith(marker)),
         });
-        const executions = await dkron.untilEnded('family', 1);
-        expect(executions).toHaveLength(1);
-        expect(executions[0]?.success).toBe(false);
-        expect(executions[0]?.output).toMatch(/lost|restart|ended/i);
+        const attempts = await dkron.untilEnded('family', 1);
+        expect(attempts).toHaveLength(1);
+        expect(attempts[0]?.success).toBe(false);
+        expect(attempts[0]?.output).toMatch(/lost|restart|ended/i);
         const job = await dkron.job('family');
         expect([job.status, job.success_count, job.error_count]).toEqual(['failed', 0, 1]);
       });
@@ -59,7 +59,7 @@ describe('a node killed with kill -9 while a job runs', needsProc, () => {
     }
   });
 
-  it("reruns a lost execution only if the job's on_lost policy says so", { timeout: 90_000 }, async () => {
+  it("reruns a lost attempt only if the job's on_lost policy says so", { timeout: 90_000 }, async () => {
     await withNode({ flags: [fewThreads] }, async (node) => {
       const dkron = new DkronClient(node);
       const file = path.join(node.dataDir, 'starts');
@@ -75,10 +75,10 @@ describe('a node killed with kill -9 while a job runs', needsProc, () => {
       await node.boot();
 
       const again = await dkron.untilEnded('again', 2);
-      expect(again.map((execution) => execution.success)).toEqual([false, true]);
+      expect(again.map((attempt) => attempt.success)).toEqual([false, true]);
       expect(again[1]?.group).toBe(again[0]?.group);
       const once = await dkron.untilEnded('once', 1);
-      expect(once.map((execution) => execution.success)).toEqual([false]);
+      expect(once.map((attempt) => attempt.success)).toEqual([false]);
       expect(lines(file).sort()).toEqual(['again', 'again', 'once']);
     });
   });
@@ -110,16 +110,16 @@ describe('a one-time job whose node crashes near its due time (P1)', () => {
     await at(backAtMs);
     await node.process.boot();
 
-    const executions = await dkron.untilEnded(name, 1);
-    expect(executions).toHaveLength(1);
-    // If the crash has interrupted the start, the execution is recorded as lost. If its process has run, it must not
+    const attempts = await dkron.untilEnded(name, 1);
+    expect(attempts).toHaveLength(1);
+    // If the crash has interrupted the start, the attempt is recorded as lost. If its process has run, it must not
     // run again.
     expect(lines(file).length).toBeLessThanOrEqual(1);
-    if (executions[0]?.success === true) expect(lines(file)).toHaveLength(1);
+    if (attempts[0]?.success === true) expect(lines(file)).toHaveLength(1);
 
     await node.killAndBoot();
     await dkron.create({ name: 'after', executor_config: { command: 'true' } });
     await dkron.run('after', '?wait');
-    expect(await dkron.executions(name)).toEqual(executions);
+    expect(await dkron.executions(name)).toEqual(attempts);
   });
 });

@@ -50,8 +50,8 @@ async function useMount(node: NodeProcess, directory: string): Promise<void> {
   for (let run = 0; run < runs; run += 1) await dkron.run('output');
 
   for (const name of failing) {
-    const [execution] = await dkron.untilEnded(name, 1);
-    expect(execution).toMatchObject({ success: false, output: `${silent}\n` });
+    const [attempt] = await dkron.untilEnded(name, 1);
+    expect(attempt).toMatchObject({ success: false, output: `${silent}\n` });
   }
   await waitUntil(async () => (await dkron.job('output')).success_count === runs, { what: 'all outputs are stored' });
   const outputs = await dkron.executions('output');

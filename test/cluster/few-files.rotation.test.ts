@@ -70,8 +70,8 @@ describe('a node with a low limit of open files', needsProc, () => {
         );
       await waitUntil(responds, { what: 'the node accepts connections again' });
 
-      const executions = await dkron.executions('long');
-      const outputs = executions.flatMap((one) => (isRunning(one) ? [] : [one.output ?? '']));
+      const attempts = await dkron.executions('long');
+      const outputs = attempts.flatMap((one) => (isRunning(one) ? [] : [one.output ?? '']));
       expect(runs - outputs.length).toBeGreaterThan(20);
       expect(outputs.filter((output) => !/^fork\/exec \S+: too many open files\n$/.test(output))).toEqual([]);
     });

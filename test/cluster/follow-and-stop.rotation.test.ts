@@ -64,10 +64,10 @@ describe('a long-running job', needsProc, () => {
         const followed = await follower.ended;
         expect([followed.code, followed.out]).toEqual([5, expect.stringMatching(/^begun\n.*stopped/s)]);
         expect(followed.error).toMatch(/^Error: attempt \d+-n0 failed\n$/);
-        // Stopped executions aren't retried.
-        const executions = await dkron.executions('long');
-        expect(executions.map(({ success, attempt }) => [success, attempt])).toEqual([[false, 1]]);
-        const again = await run(node, node.dataDir, ['stop', 'long', executions[0]?.id ?? '']);
+        // Stopped attempts aren't retried.
+        const attempts = await dkron.executions('long');
+        expect(attempts.map(({ success, attempt }) => [success, attempt])).toEqual([[false, 1]]);
+        const again = await run(node, node.dataDir, ['stop', 'long', attempts[0]?.id ?? '']);
         expect(again.code).toBe(3);
       } finally {
         endProcesses(processesWith(marker));

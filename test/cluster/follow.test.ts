@@ -10,7 +10,7 @@ import { waitUntil } from '../support/wait-until.ts';
 import { engines } from './support/engines.ts';
 import { SharedNode } from './support/shared-node.ts';
 
-/** A client that follows the output of an execution. It can stop reading for a while. */
+/** A client that follows the output of an attempt. It can stop reading for a while. */
 class Follower {
   status = 0;
   hasEnded = false;
@@ -65,7 +65,7 @@ class Scene {
     return `while [ ! -e ${this.folder}/${gate} ]; do sleep 0.02; done`;
   }
 
-  /** Creates a job that runs a shell script, and starts it. Returns the API path of its execution. */
+  /** Creates a job that runs a shell script, and starts it. Returns the API path of its attempt. */
   async run(name: string, script: string): Promise<string> {
     const config = { command: script, shell: 'true' };
     const body = JSON.stringify({ name, schedule: '@manually', executor: 'shell', executor_config: config });
@@ -75,14 +75,14 @@ class Scene {
     return `/v1/jobs/${name}/executions/${JSON.parse(text)[0].id}`;
   }
 
-  follow(execution: string, query = ''): Follower {
-    const follower = new Follower(this.node.httpPort, `${execution}/output?follow${query}`);
+  follow(attempt: string, query = ''): Follower {
+    const follower = new Follower(this.node.httpPort, `${attempt}/output?follow${query}`);
     this.#followers.push(follower);
     return follower;
   }
 
-  async stored(execution: string): Promise<string> {
-    return (await this.node.request({ method: 'GET', path: `${execution}/output` })).text;
+  async stored(attempt: string): Promise<string> {
+    return (await this.node.request({ method: 'GET', path: `${attempt}/output` })).text;
   }
 
   end(): void {
@@ -125,15 +125,15 @@ describe.each(engines)('followed output, on a node with %s', (_engine, options) 
   it('clients receive output as it is written, even if they connect late', async () => {
     await inScene(node, async (scene) => {
       const steps = [1, 2, 3].map((step) => `echo line ${step}; ${scene.await(`gate${step}`)}`);
-      const execution = await scene.run('steps', `${steps.join('; ')}; printf end; exit 3`);
-      const first = scene.follow(execution);
+      const attempt = await scene.run('steps', `${steps.join('; ')}; printf end; exit 3`);
+      const first = scene.follow(attempt);
       await untilText(first, 'line 1\n');
       scene.open('gate1');
       await untilText(first, 'line 1\nline 2\n');
-      const [second, later] = [scene.follow(execution), scene.follow(execution, '&from=9')];
+      const [second, later] = [scene.follow(attempt), scene.follow(attempt, '&from=9')];
       await untilText(second, 'line 1\nline 2\n');
       await untilText(later, 'ne 2\n');
-      const gone = scene.follow(execution);
+      const gone = scene.follow(attempt);
       await untilText(gone, 'line 1\nline 2\n');
       gone.destroy();
       scene.open('gate2');
@@ -145,10 +145,10 @@ describe.each(engines)('followed output, on a node with %s', (_engine, options) 
       // end.
       const whole = 'line 1\nline 2\nline 3\nend\nexit status 3\n';
       expect([first.text, second.text, later.text]).toEqual([whole, whole, whole.slice(9)]);
-      expect(await scene.stored(execution)).toBe('exit status 3\nline 1\nline 2\nline 3\nend');
-      const after = [scene.follow(execution), scene.follow(execution, '&from=9')];
+      expect(await scene.stored(attempt)).toBe('exit status 3\nline 1\nline 2\nline 3\nend');
+      const after = [scene.follow(attempt), scene.follow(attempt, '&from=9')];
       for (const follower of after) await untilEnd(follower);
-      expect(after.map(({ text }) => text)).toEqual([await scene.stored(execution), 'ne 2\nline 3\nend']);
+      expect(after.map(({ text }) => text)).toEqual([await scene.stored(attempt), 'ne 2\nline 3\nend']);
     });
   });
 
@@ -156,8 +156,8 @@ describe.each(engines)('followed output, on a node with %s', (_engine, options) 
     await inScene(node, async (scene) => {
       const bytes = 24_000_000;
       const flood = `head -c ${bytes} /dev/zero | tr '\\0' x; echo; ${scene.await('watched')}; echo bye`;
-      const execution = await scene.run('flood', `echo go; ${scene.await('ready')}; ${flood}`);
-      const [slow, quick] = [scene.follow(execution), scene.follow(execution)];
+      const attempt = await scene.run('flood', `echo go; ${scene.await('ready')}; ${flood}`);
+      const [slow, quick] = [scene.follow(attempt), scene.follow(attempt)];
       const listener = new WebSocketClient(scene.node.httpPort, '/v1/events?topics=output,execution');
       await waitUntil(() => listener.isOpen, { what: 'the WebSocket is open' });
       for (const follower of [slow, quick]) await untilText(follower, 'go\n');
@@ -215,12 +215,12 @@ it('every server sends the output of a running job as it is written', { timeout:
   const [scene, ...others] = nodes.map((node) => new Scene(node));
   try {
     if (scene === undefined) throw new Error('there must be three servers');
-    const execution = await scene.run('steps', `echo first; ${scene.await('gate')}; echo second`);
+    const attempt = await scene.run('steps', `echo first; ${scene.await('gate')}; echo second`);
     for (const node of nodes) {
-      const answer = await node.request({ method: 'GET', path: `${execution}?consistent` });
+      const answer = await node.request({ method: 'GET', path: `${attempt}?consistent` });
       expect(answer.status, answer.text).toBe(200);
     }
-    const followers = [scene, ...others].map((each) => each.follow(execution));
+    const followers = [scene, ...others].map((each) => each.follow(attempt));
     const listeners = nodes.map(({ httpPort }) => new WebSocketClient(httpPort, '/v1/events?topics=output'));
     for (const follower of followers) await untilText(follower, 'first\n');
     for (const { texts } of listeners) await waitUntil(() => texts.length > 0, { what: 'the WebSocket is open' });

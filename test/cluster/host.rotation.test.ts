@@ -8,7 +8,7 @@ import { blocksOf } from '../support/repository/document-examples.ts';
 import { readText } from '../support/repository/source-tree.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
-import type { ShownExecution } from './support/dkron-client.ts';
+import type { ShownAttempt } from './support/dkron-client.ts';
 import { Guest, patience, serverAddress } from './support/host/guest.ts';
 import { asRoot, latestLog, PackagedNode, quoted, settingsFile } from './support/host/packaged-node.ts';
 import { fireTimer } from './support/host/timers.ts';
@@ -384,7 +384,7 @@ describe('the recipes for systemd timers', inGuest, () => {
     await apply(heartbeat.replace('name: host-backup', `name: ${name}`));
     const [url = ''] = (await carillon('jobs', 'url', name)).split('\n');
     await fireTimer(guest, name, settings, pings.replaceAll('URL', url));
-    const attempts = await call<ShownExecution[]>(server, 'GET', `/v1/jobs/${name}/executions`);
+    const attempts = await call<ShownAttempt[]>(server, 'GET', `/v1/jobs/${name}/executions`);
     expect(attempts).toMatchObject([{ success }]);
     // Without the first ping, the run would begin and end at the same time.
     expect(attempts.map((one) => Date.parse(one.finished_at) > Date.parse(one.started_at))).toEqual([true]);

@@ -112,7 +112,7 @@ describe('real clients of a cluster behind nginx', {
   const heartbeat = (name: string): Promise<string> =>
     urlOf({ name, executor: '', schedule: '@every 1h', heartbeat: {} });
 
-  /** Waits until the job has this many executions that have ended, and returns their results and outputs. */
+  /** Waits until the job has this many attempts that have ended, and returns their results and outputs. */
   const resultsOf = (job: string, count: number) =>
     waitUntil(
       async () => {

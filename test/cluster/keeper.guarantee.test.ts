@@ -43,9 +43,9 @@ async function begin(node: NodeProcess, name: string, script: string, more: More
 }
 
 async function outputOf(node: NodeProcess, name: string): Promise<string> {
-  const executions = await new DkronClient(node).untilEnded(name, 1);
-  expect(executions).toHaveLength(1);
-  return executions[0]?.output ?? '';
+  const attempts = await new DkronClient(node).untilEnded(name, 1);
+  expect(attempts).toHaveLength(1);
+  return attempts[0]?.output ?? '';
 }
 
 /** True from the first lines of the program on, long before the actors start. Node.js itself doesn't catch this signal. */

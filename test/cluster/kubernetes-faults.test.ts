@@ -75,14 +75,12 @@ it.runIf(faults > 0)(
         intervalMs: 500,
         seen: () => nodes.map(({ log: printed }) => printed.slice(-5_000)).join('\n'),
       });
-      const executions = await all();
+      const attempts = await all();
       const lines = readFileSync(log, 'utf8').trim().split('\n');
-      process.stdout.write(
-        `${executions.length} runs, ${executions.filter(({ success }) => !success).length} failed\n`,
-      );
-      const failed = executions.filter(({ success, output }) => !success || !/(?:^|\n)1\n2\n$/.test(output ?? ''));
+      process.stdout.write(`${attempts.length} runs, ${attempts.filter(({ success }) => !success).length} failed\n`);
+      const failed = attempts.filter(({ success, output }) => !success || !/(?:^|\n)1\n2\n$/.test(output ?? ''));
       expect(failed.map(({ id, output }) => `${id}: ${output}`)).toEqual([]);
-      const expected = executions.flatMap(({ id }) => [`begin ${id}`, `end ${id}`]);
+      const expected = attempts.flatMap(({ id }) => [`begin ${id}`, `end ${id}`]);
       expect(lines.toSorted()).toEqual(expected.toSorted());
       const left = async () => [
         ...(await cluster.list('/apis/batch/v1/jobs')),

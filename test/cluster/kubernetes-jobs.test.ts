@@ -289,18 +289,18 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
       await dkron.create({ name: 'long', executor: 'kubernetes', executor_config: { image: 'busybox', command } });
       await dkron.run('long');
       await waitUntil(async () => (await logOf('long')) === '1\n', { what: 'the pod runs' });
-      const [execution] = await dkron.executions('long');
-      const own = nodes.find(({ name }) => execution?.id.endsWith(`-${name}`))!;
+      const [attempt] = await dkron.executions('long');
+      const own = nodes.find(({ name }) => attempt?.id.endsWith(`-${name}`))!;
       await own.kill();
       await nodes[0]!.kill();
       await nodes[0]!.boot();
       writeFileSync(go, '');
       const end = await finished('long');
       expect(end).toMatchObject({
-        id: execution?.id,
+        id: attempt?.id,
         success: true,
         output: '1\n2\n',
-        started_at: execution?.started_at,
+        started_at: attempt?.started_at,
       });
       expect(await dkron.executions('long')).toHaveLength(1);
       await untilNothingIsLeft();

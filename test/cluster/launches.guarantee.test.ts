@@ -24,9 +24,9 @@ describe('launches on a single node', () => {
     });
     for (let i = 0; i < 5; i++) await dkron.run('parent');
     for (const name of ['parent', 'child-a', 'child-b', 'grandchild']) {
-      const executions = await dkron.untilEnded(name, 5);
-      expect(executions, name).toHaveLength(5);
-      expect(new Set(executions.map((execution) => execution.group)).size).toBe(5);
+      const attempts = await dkron.untilEnded(name, 5);
+      expect(attempts, name).toHaveLength(5);
+      expect(new Set(attempts.map((attempt) => attempt.group)).size).toBe(5);
       expect((await dkron.job(name)).success_count).toBe(5);
     }
   });
@@ -56,7 +56,7 @@ describe('launches on a single node', () => {
     });
     await dkron.untilEnded('alone', 3);
     await node.request({ method: 'POST', path: '/v1/jobs/alone/toggle' });
-    await dkron.untilExecutions('alone', 'none is running', (executions) => !executions.some(isRunning));
+    await dkron.untilAttempts('alone', 'none is running', (attempts) => !attempts.some(isRunning));
     const marks = readFileSync(file, 'utf8').split('\n').slice(0, -1);
     expect(marks).toEqual(marks.map((_mark, index) => (index % 2 === 0 ? 'start' : 'end')));
     expect(marks.length).toBeGreaterThanOrEqual(6);
@@ -65,9 +65,9 @@ describe('launches on a single node', () => {
   it('launches are retried as often as the job allows, and all attempts have the same group', async () => {
     await dkron.create({ name: 'stubborn', retries: 2, executor_config: { command: 'false' } });
     await dkron.run('stubborn');
-    const executions = await dkron.untilEnded('stubborn', 3);
-    expect(executions.map((execution) => execution.attempt)).toEqual([1, 2, 3]);
-    expect(new Set(executions.map((execution) => execution.group)).size).toBe(1);
+    const attempts = await dkron.untilEnded('stubborn', 3);
+    expect(attempts.map((attempt) => attempt.attempt)).toEqual([1, 2, 3]);
+    expect(new Set(attempts.map((attempt) => attempt.group)).size).toBe(1);
     const job = await dkron.job('stubborn');
     expect([job.error_count, job.success_count, job.status]).toEqual([3, 0, 'failed']);
   });
@@ -76,10 +76,10 @@ describe('launches on a single node', () => {
     const retry = { interval: '2s', backoff: 2, max_interval: '3s' };
     await dkron.create({ name: 'patient', retries: 2, retry, executor_config: { command: 'false' } });
     await dkron.run('patient');
-    const executions = await dkron.untilEnded('patient', 3);
-    const pausesMs = executions
+    const attempts = await dkron.untilEnded('patient', 3);
+    const pausesMs = attempts
       .slice(1)
-      .map((execution, index) => Date.parse(execution.started_at) - Date.parse(executions[index]?.finished_at ?? ''));
+      .map((attempt, index) => Date.parse(attempt.started_at) - Date.parse(attempts[index]?.finished_at ?? ''));
     // The pauses are 2 s and 3 s, or up to 10 % shorter. Without `retry`, they would be 1 s and 1.5 s, as in Dkron.
     expect(pausesMs.map((pauseMs, index) => pauseMs >= (index === 0 ? 1_800 : 2_700))).toEqual([true, true]);
   });
@@ -103,12 +103,12 @@ describe('launches on a single node', () => {
     const command = `[ -e ${file} ] || { touch ${file}; exit 7; }`;
     await dkron.create({ name: 'second-time', retries: 5, executor_config: { command, shell: 'true' } });
     await dkron.run('second-time', '?wait');
-    const executions = await dkron.executions('second-time');
-    expect(executions.map((execution) => [execution.attempt, execution.success])).toEqual([
+    const attempts = await dkron.executions('second-time');
+    expect(attempts.map((attempt) => [attempt.attempt, attempt.success])).toEqual([
       [1, false],
       [2, true],
     ]);
-    expect(executions[0]?.output).toBe('exit status 7\n');
+    expect(attempts[0]?.output).toBe('exit status 7\n');
   });
 
   it('the API confirms a launch when it is committed, or with ?wait when it has finished', async () => {
@@ -122,7 +122,7 @@ describe('launches on a single node', () => {
     expect(second !== undefined && isRunning(second)).toBe(false);
   });
 
-  it('a command receives the job name, execution ID and due time in its environment', async () => {
+  it('a command receives the job name, attempt ID and due time in its environment', async () => {
     const names = [
       'CARILLON_JOB_NAME',
       'CARILLON_EXECUTION_ID',
@@ -139,13 +139,13 @@ describe('launches on a single node', () => {
     expect(scheduledAt).toMatch(/^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}\.\d{3}Z$/);
   });
 
-  it('executions of a deleted job continue, and are counted for a new job with the same name', async () => {
+  it('attempts of a deleted job continue, and are counted for a new job with the same name', async () => {
     await dkron.create({ name: 'leaving', executor_config: { command: 'sleep 1' } });
     await dkron.run('leaving');
     expect((await node.request({ method: 'DELETE', path: '/v1/jobs/leaving' })).status).toBe(200);
     await dkron.create({ name: 'leaving', executor_config: { command: 'true' } });
     await dkron.run('leaving', '?wait');
-    // The execution that was still running now belongs to the new job with the same name, which must count it.
+    // The attempt that was still running now belongs to the new job with the same name, which must count it.
     const haveBoth = async (): Promise<boolean> => (await dkron.job('leaving')).success_count === 2;
     await waitUntil(haveBoth, { what: 'both executions are counted' });
     expect(await dkron.executions('leaving')).toHaveLength(2);

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFailed } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { DkronClient, isRunning, type ShownExecution } from './support/dkron-client.ts';
+import { DkronClient, isRunning, type ShownAttempt } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';
 import { SharedNode } from './support/shared-node.ts';
 
@@ -14,12 +14,12 @@ describe('a node that applies job policies', () => {
   const node = new SharedNode({ flags: [fewThreads] });
   const dkron = new DkronClient(node);
 
-  const stop = async (job: string, { id }: ShownExecution, query = '') => {
+  const stop = async (job: string, { id }: ShownAttempt, query = '') => {
     const answer = await node.request({ method: 'POST', path: `/v1/jobs/${job}/executions/${id}/stop${query}` });
     return { status: answer.status, code: String(answer.headers['carillon-error']).split(';')[0], text: answer.text };
   };
 
-  it('stops an execution with all its descendant processes, and does not retry the job', {
+  it('stops an attempt with all its descendant processes, and does not retry the job', {
     ...needsProc,
     timeout: 60_000,
   }, async () => {
@@ -55,10 +55,10 @@ describe('a node that applies job policies', () => {
   const toggle = (job: string) => node.request({ method: 'POST', path: `/v1/jobs/${job}/toggle` });
   const launches = async (query: string): Promise<Record<string, unknown>[]> =>
     JSON.parse((await node.request({ method: 'GET', path: `/v1/launches?${query}` })).text);
-  /** Returns the lines that the executions of a job have written when they began and ended. */
+  /** Returns the lines that the attempts of a job have written when they began and ended. */
   const marksIn = (file: string): string[] => readFileSync(file, 'utf8').split('\n').slice(0, -1);
 
-  it('stops a running execution before it starts the next one, if the job has `concurrency: replace`', {
+  it('stops a running attempt before it starts the next one, if the job has `concurrency: replace`', {
     timeout: 60_000,
   }, async () => {
     const file = path.join(node.dataDir, `replace-${randomUUID()}`);
@@ -73,10 +73,10 @@ describe('a node that applies job policies', () => {
     await dkron.untilEnded('newest', 3);
     await toggle('newest');
     const all = await dkron.executions('newest');
-    const ended = all.filter((execution) => !isRunning(execution));
-    for (const execution of ended) {
-      expect(execution).toMatchObject({ success: false, attempt: 1, stop: 'replaced' });
-      expect(execution.output).toContain('[carillon: stopped: replaced by a newer run]');
+    const ended = all.filter((attempt) => !isRunning(attempt));
+    for (const attempt of ended) {
+      expect(attempt).toMatchObject({ success: false, attempt: 1, stop: 'replaced' });
+      expect(attempt.output).toContain('[carillon: stopped: replaced by a newer run]');
     }
     const [running] = all.filter(isRunning);
     if (running !== undefined) await stop('newest', running, '?wait');
@@ -107,7 +107,7 @@ describe('a node that applies job policies', () => {
     expect((await launches('state=skipped&job=in-line'))[0]?.reason).toContain('queue_limit 2');
     await dkron.untilEnded('in-line', 3);
     await toggle('in-line');
-    await dkron.untilExecutions('in-line', 'none is running', (all) => !all.some(isRunning));
+    await dkron.untilAttempts('in-line', 'none is running', (all) => !all.some(isRunning));
     await waitUntil(async () => (await launches('state=queued&job=in-line')).length === 0, {
       what: 'the queue is empty',
       deadlineMs: 20_000,
@@ -116,7 +116,7 @@ describe('a node that applies job policies', () => {
     expect(marks).toEqual(marks.map((_mark, index) => (index % 2 === 0 ? 'start' : 'end')));
   });
 
-  it('limits the concurrent executions of a job to max_executions', {
+  it('limits the concurrent attempts of a job to max_executions', {
     timeout: 60_000,
   }, async () => {
     const file = path.join(node.dataDir, `few-${randomUUID()}`);
@@ -125,8 +125,8 @@ describe('a node that applies job policies', () => {
     for (let i = 0; i < 5; i++) await dkron.run('few');
     expect((await launches('state=queued&job=few')).length).toBeGreaterThan(0);
     await dkron.run('few', '?wait');
-    const executions = await dkron.untilEnded('few', 6);
-    expect(executions.map(({ group }) => group)).toEqual(executions.map(({ group }) => group).toSorted());
+    const attempts = await dkron.untilEnded('few', 6);
+    expect(attempts.map(({ group }) => group)).toEqual(attempts.map(({ group }) => group).toSorted());
     expect(maxConcurrent(marksIn(file))).toBe(2);
   });
 
@@ -146,7 +146,7 @@ describe('a node that applies job policies', () => {
     if (running === undefined) throw new Error('no execution is running');
     expect(await stop('deaf', running)).toMatchObject({ status: 202 });
     await node.killAndBoot();
-    const [ended, ...others] = await dkron.untilExecutions('deaf', 'ended', (all) => !all.some(isRunning));
+    const [ended, ...others] = await dkron.untilAttempts('deaf', 'ended', (all) => !all.some(isRunning));
     expect([ended?.success, others]).toEqual([false, []]);
     expect(ended?.output).toContain('[carillon: stopped by request]');
     expect(processesWith(marker)).toEqual([]);
@@ -154,7 +154,7 @@ describe('a node that applies job policies', () => {
 });
 
 describe('a node with --max-executions', () => {
-  it('--max-executions limits the concurrent executions of all jobs, and waiting ones run even after kill -9', {
+  it('--max-executions limits the concurrent attempts of all jobs, and waiting ones run even after kill -9', {
     timeout: 90_000,
   }, async () => {
     await withNode({ flags: [fewThreads, '--max-executions=2'] }, async (node) => {
@@ -175,7 +175,7 @@ describe('a node with --max-executions', () => {
         expect(ended).toMatchObject({ success: true });
       }
       expect(await queued()).toEqual([]);
-      // Clears the file, because the killed executions have only written their start. No job is running now.
+      // Clears the file, because the killed attempts have only written their start. No job is running now.
       writeFileSync(file, '');
       for (const name of jobs) await dkron.run(name);
       for (const name of jobs) await dkron.untilEnded(name, 2);

@@ -42,8 +42,8 @@ it('the output of a job passes through processors that send it, and through cust
       const command = 'echo the word is hunter2; echo b; echo c';
       await dkron.create({ name: 'report', processors, executor_config: { command, shell: 'true' } });
       await dkron.run('report', '?wait');
-      const [execution] = await dkron.executions('report');
-      expect(execution?.output).toBe('the word is ***\nb');
+      const [attempt] = await dkron.executions('report');
+      expect(attempt?.output).toBe('the word is ***\nb');
       expect(await receivers.mail('ops@example.com')).toContain('hunter2');
       const { body } = await receivers.request('/dkron_logs/_doc');
       expect(JSON.parse(body)).toMatchObject({

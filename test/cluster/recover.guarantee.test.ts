@@ -98,7 +98,7 @@ describe('carillon recover', { timeout: 180_000 }, () => {
     cpSync(dataOf(node), copyOf(node), { recursive: true });
   });
 
-  /** Calls `test` with a stopped node that has three jobs and one execution of each. */
+  /** Calls `test` with a stopped node that has three jobs and one attempt of each. */
   async function stoppedNode(test: (node: NodeProcess, dkron: DkronClient) => Promise<void>): Promise<void> {
     const node = shared.process;
     if (node.running) await node.kill();

@@ -43,8 +43,8 @@ async function untilResultsAreKnown(
   expected: Readonly<Record<string, readonly string[]>>,
 ): Promise<void> {
   const [job = ''] = Object.keys(expected);
-  const [execution] = await ownersClient(node).executions(job);
-  const atMs = Date.parse(execution?.started_at ?? '');
+  const [attempt] = await ownersClient(node).executions(job);
+  const atMs = Date.parse(attempt?.started_at ?? '');
   const [from, to] = [-3_600_000, 3_600_000].map((afterMs) => new Date(atMs + afterMs).toISOString());
   const path = `/v1/runs?from=${from}&to=${to}`;
   let known: Record<string, readonly string[]> = {};
@@ -75,8 +75,8 @@ it('a server can open data of the first release, and then form a cluster with tw
   const nodes = [first];
   try {
     expect(lasting(await jobsOf(first))).toEqual(lasting(written));
-    const executions = await first.request({ method: 'GET', path: '/v1/jobs/fails/executions' });
-    expect(executions.text).toContain('exit status 3');
+    const attempts = await first.request({ method: 'GET', path: '/v1/jobs/fails/executions' });
+    expect(attempts.text).toContain('exit status 3');
     await untilResultsAreKnown(first, { fails: ['failed'] });
     const flags = [fewThreads, '--bootstrap-expect=3', `--retry-join=${first.gossipAddress}`, '--retry-interval=500ms'];
     for (const name of ['n1', 'n2']) {
@@ -176,7 +176,7 @@ it.each([
     const before = await dkron.executions(job);
     await dkron.run(job, '?wait');
     const after = await dkron.executions(job);
-    expect(after.map(({ output }) => output)).toEqual([...before, before[0]].map((execution) => execution?.output));
+    expect(after.map(({ output }) => output)).toEqual([...before, before[0]].map((attempt) => attempt?.output));
   } finally {
     await node.dispose();
   }

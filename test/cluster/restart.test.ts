@@ -16,23 +16,23 @@ describe('a restarted node', () => {
   const node = new SharedNode({ flags: [fewThreads] });
   const dkron = new DkronClient(node);
 
-  it('after kill -9, a job with an interval keeps its executions, and its next runs are at the same times as before', {
+  it('after kill -9, a job with an interval keeps its attempts, and its next runs are at the same times as before', {
     timeout: 90_000,
   }, async () => {
     const periodMs = 3_000;
     await dkron.create({ name: 'job1', schedule: '@every 3s', executor_config: { command: 'date' } });
     const { next: firstNext } = await dkron.job('job1');
     const before = await dkron.untilEnded('job1', 2);
-    for (const execution of before.filter((candidate) => !isRunning(candidate))) {
-      expect(execution.success).toBe(true);
-      expect(execution.output).toMatch(/UTC/);
+    for (const attempt of before.filter((candidate) => !isRunning(candidate))) {
+      expect(attempt.success).toBe(true);
+      expect(attempt.output).toMatch(/UTC/);
     }
 
     await node.killAndBoot();
 
     const after = await dkron.executions('job1');
-    const known = new Set(after.map((execution) => execution.id));
-    for (const execution of before) expect(known, `execution ${execution.id}`).toContain(execution.id);
+    const known = new Set(after.map((attempt) => attempt.id));
+    for (const attempt of before) expect(known, `execution ${attempt.id}`).toContain(attempt.id);
     const { next } = await dkron.job('job1');
     expect((epochMs(next) - epochMs(firstNext)) % periodMs).toBe(0);
     await dkron.untilEnded('job1', after.length + 1);
@@ -75,7 +75,7 @@ describe('a restarted node', () => {
         await dkron.run('done', '?wait');
         await dkron.create({ name: 'busy', executor_config: { command: 'sleep 60' } });
         await dkron.run('busy');
-        await dkron.untilExecutions('busy', 'one is running', (executions) => executions.some(isRunning));
+        await dkron.untilAttempts('busy', 'one is running', (attempts) => attempts.some(isRunning));
         const before = await dkron.executions('done');
 
         expect(await node.stop(signal)).toEqual({ code: 0, signal: null });
@@ -152,8 +152,8 @@ describe('a restarted node', () => {
     await node.process.boot();
 
     for (const [name, launched] of Object.entries({ unsaid: 5, few: 2, once: 1, skip: 0, short: 0 })) {
-      const executions = await dkron.untilEnded(name, launched);
-      const times = executions.map(({ output = '' }) => (Date.parse(output.trim()) - firstMs) / 1000);
+      const attempts = await dkron.untilEnded(name, launched);
+      const times = attempts.map(({ output = '' }) => (Date.parse(output.trim()) - firstMs) / 1000);
       expect(times, name).toEqual([0, 1, 2, 3, 4].slice(5 - launched));
       await waitUntil(async () => (await missedOf(node.process, name)) === 5 - launched, {
         what: `the missed runs of ${name} are recorded`,

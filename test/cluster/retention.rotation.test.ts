@@ -7,12 +7,12 @@ import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { SharedNode } from './support/shared-node.ts';
 
-describe('execution retention', () => {
+describe('attempt retention', () => {
   const node = new SharedNode({ flags: [fewThreads] });
   const dkron = new DkronClient(node);
   const job = { executor_config: { command: 'echo hi' } };
 
-  it('keeps the configured number of latest executions, and deletes more if the number is lowered', async () => {
+  it('keeps the configured number of latest attempts, and deletes more if the number is lowered', async () => {
     await dkron.create({ ...job, name: 'counted', retention: { count: 5 } });
     for (let run = 0; run < 7; run += 1) await dkron.run('counted', '?wait');
     const five = await dkron.executions('counted');
@@ -24,7 +24,7 @@ describe('execution retention', () => {
     expect(await dkron.job('counted')).toMatchObject({ success_count: 7, status: 'success' });
   });
 
-  it('deletes executions beyond the maximum age, even after a restart, but never running ones', {
+  it('deletes attempts beyond the maximum age, even after a restart, but never running ones', {
     timeout: 90_000,
   }, async () => {
     const folder = new TemporaryFolder();
@@ -34,16 +34,16 @@ describe('execution retention', () => {
     await dkron.run('aged', '?wait');
     await dkron.create({ name: 'aged', executor_config: sleeps, retention: { age: '3s' } });
     await dkron.run('aged');
-    // If the execution had not begun yet, it would begin after the restart.
+    // If the attempt had not begun yet, it would begin after the restart.
     await waitUntil(() => existsSync(begun), { what: 'the execution has begun' });
-    // The running execution is recorded as lost. It expires, too.
+    // The running attempt is recorded as lost. It expires, too.
     await node.killAndBoot();
     await dkron.run('aged');
     // The node deletes nothing until its clock has been stable for half a minute.
     const left = await waitUntil(
       async () => {
-        const executions = await dkron.executions('aged');
-        return executions.length === 1 && executions;
+        const attempts = await dkron.executions('aged');
+        return attempts.length === 1 && attempts;
       },
       { what: 'only the running execution is left', deadlineMs: scheduleLimits.clockSettlesMs + 30_000 },
     );

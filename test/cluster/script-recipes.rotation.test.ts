@@ -38,7 +38,7 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
     expect(code, out + error).toBe(0);
   }
 
-  /** Waits until a job has ended `count` times, and returns its latest execution. */
+  /** Waits until a job has ended `count` times, and returns its latest attempt. */
   const latestOf = async (job: string, count: number) => (await api.untilEnded(job, count)).at(-1);
 
   beforeAll(async () => {
@@ -90,32 +90,28 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
 
   const needsContainers = needsFeature('containers', typeof podman !== 'string');
 
-  it(
-    'a stop only ends a command in a running container if it has the ID of the execution',
-    needsContainers,
-    async () => {
-      if (typeof podman === 'string') return;
-      writeProgram('app/report.sh', '#!/bin/sh\necho report\nexit 3\n');
-      podman.run('run', '--detach', '--name=app', `--volume=${home.path}/app:/app`, image, 'sleep', '600');
-      await apply('app-report.yaml');
-      await api.run('app-report');
-      expect(await latestOf('app-report', 1)).toMatchObject({ success: false, output: 'exit status 3\nreport\n' });
+  it('a stop only ends a command in a running container if it has the ID of the attempt', needsContainers, async () => {
+    if (typeof podman === 'string') return;
+    writeProgram('app/report.sh', '#!/bin/sh\necho report\nexit 3\n');
+    podman.run('run', '--detach', '--name=app', `--volume=${home.path}/app:/app`, image, 'sleep', '600');
+    await apply('app-report.yaml');
+    await api.run('app-report');
+    expect(await latestOf('app-report', 1)).toMatchObject({ success: false, output: 'exit status 3\nreport\n' });
 
-      const isReportRunning = (): boolean => podman.run('exec', 'app', 'ps').includes('sleep 599');
-      async function startAndStop(count: number): Promise<void> {
-        await api.run('app-report');
-        await waitUntil(isReportRunning, { what: 'the report runs' });
-        await run(server, home.path, ['stop', 'app-report', '--yes']);
-        await latestOf('app-report', count);
-      }
-      writeProgram('app/report.sh', '#!/bin/sh\nsleep 599\n');
-      await startAndStop(2);
-      expect(isReportRunning()).toBe(false);
-      await apply('app-report.yaml', (text) => text.replace('-e CARILLON_EXECUTION_ID ', ''));
-      await startAndStop(3);
-      expect(isReportRunning()).toBe(true);
-    },
-  );
+    const isReportRunning = (): boolean => podman.run('exec', 'app', 'ps').includes('sleep 599');
+    async function startAndStop(count: number): Promise<void> {
+      await api.run('app-report');
+      await waitUntil(isReportRunning, { what: 'the report runs' });
+      await run(server, home.path, ['stop', 'app-report', '--yes']);
+      await latestOf('app-report', count);
+    }
+    writeProgram('app/report.sh', '#!/bin/sh\nsleep 599\n');
+    await startAndStop(2);
+    expect(isReportRunning()).toBe(false);
+    await apply('app-report.yaml', (text) => text.replace('-e CARILLON_EXECUTION_ID ', ''));
+    await startAndStop(3);
+    expect(isReportRunning()).toBe(true);
+  });
 
   it('a chain on two agents dumps a database, packs it and cleans up, 20 times', needs('sqlite3'), async () => {
     for (const name of ['db1', 'db2']) {

@@ -57,8 +57,8 @@ async function createUntilFull(node: NodeProcess, prefix: string, bytes?: number
 async function readAll(node: NodeProcess, jobs: number): Promise<void> {
   const dkron = new DkronClient(node);
   expect(await dkron.jobNames()).toHaveLength(jobs);
-  const [execution] = await dkron.executions('tick');
-  const paths = ['', '/executions', `/executions/${execution?.id}`, `/executions/${execution?.id}/output`];
+  const [attempt] = await dkron.executions('tick');
+  const paths = ['', '/executions', `/executions/${attempt?.id}`, `/executions/${attempt?.id}/output`];
   for (const path of paths) expect(await ask(node, 'GET', `/v1/jobs/tick${path}`), path).toEqual([200, '']);
   for (const path of ['/health', '/health/ready', '/metrics', '/v1/busy', '/v1/stats']) {
     expect(await ask(node, 'GET', path), path).toEqual([200, '']);

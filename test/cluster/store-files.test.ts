@@ -14,8 +14,8 @@ describe('the jobs of a node that has just started', () => {
       await dkron.create({ name: 'spawned', executor_config: { ...config, payload: 'eA==' } });
       for (const name of ['by-shell', 'spawned']) {
         await dkron.run(name, '?wait');
-        const [execution] = await dkron.untilEnded(name, 1);
-        expect(execution?.output).toBe('no store files\n');
+        const [attempt] = await dkron.untilEnded(name, 1);
+        expect(attempt?.output).toBe('no store files\n');
       }
     });
   });

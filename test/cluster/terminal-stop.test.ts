@@ -58,8 +58,8 @@ describe('Ctrl-C at the terminal of a node', { timeout: 150_000 }, () => {
 
   it('after Ctrl-C, a node waits for its running jobs, which can still be stopped through the API', async () => {
     await withRunningJob(async ({ terminal, ask }) => {
-      const [execution] = JSON.parse((await ask('GET', '/v1/jobs/long/executions')).text);
-      expect((await ask('POST', `/v1/jobs/long/executions/${execution.id}/stop`)).status).toBe(202);
+      const [attempt] = JSON.parse((await ask('GET', '/v1/jobs/long/executions')).text);
+      expect((await ask('POST', `/v1/jobs/long/executions/${attempt.id}/stop`)).status).toBe(202);
       expect(await terminal.ended).toMatchObject({ code: 0 });
     });
   });

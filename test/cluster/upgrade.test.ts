@@ -5,7 +5,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { DkronClient, type ShownExecution } from './support/dkron-client.ts';
+import { DkronClient, type ShownAttempt } from './support/dkron-client.ts';
 import { createTicks, endTicks, ticksBetween } from './support/fleet/jobs.ts';
 import { type Hit, judge } from './support/fleet/judge.ts';
 import { leaderOf } from './support/fleet/leader.ts';
@@ -66,15 +66,15 @@ const IN_FLIGHT_MS = 5_000;
 /** The new defaults must begin at one time for all jobs and nodes, and only after the last server's upgrade. */
 async function judgeProbes(node: NodeProcess, lastUpgradeMs: number): Promise<void> {
   const dkron = new DkronClient(node);
-  const isRed = ({ success, output = '' }: ShownExecution): boolean =>
+  const isRed = ({ success, output = '' }: ShownAttempt): boolean =>
     !success && /^exit status 1\b|^received response code does not match/.test(output);
-  const startOf = ({ started_at: at }: ShownExecution): number => Date.parse(at);
-  const hasBoth = (attempts: readonly ShownExecution[], name: string): boolean => {
+  const startOf = ({ started_at: at }: ShownAttempt): number => Date.parse(at);
+  const hasBoth = (attempts: readonly ShownAttempt[], name: string): boolean => {
     const own = attempts.filter((attempt) => attempt.node_name === name);
     return own.some(({ success }) => success) && own.some(isRed);
   };
   const untilBoth = (job: string, names: readonly string[]) =>
-    dkron.untilExecutions(job, 'each node has had both defaults', (all) => names.every((name) => hasBoth(all, name)));
+    dkron.untilAttempts(job, 'each node has had both defaults', (all) => names.every((name) => hasBoth(all, name)));
   const upgraded = ['s1', 's2', 's3', 'a2'];
   const calls = await untilBoth('call', [...upgraded, 'a1']);
   // The agent a1 keeps the previous release, which may lack pipefail.
@@ -201,7 +201,7 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
 });
 
 describe.runIf(earlier !== '')('a downgrade', () => {
-  it('keeps jobs and executions with a backup in the previous format, while the data directory is refused', {
+  it('keeps jobs and attempts with a backup in the previous format, while the data directory is refused', {
     timeout: 180_000,
   }, async () => {
     const folder = new TemporaryFolder();

@@ -37,8 +37,8 @@ describe.runIf(canSquash)('a job whose working directory only its user may enter
       for (const [name, config] of Object.entries(configs)) {
         await dkron.create({ name, executor_config: { su: 'nobody', ...config } });
         await dkron.run(name, '?wait');
-        const [execution] = await dkron.executions(name);
-        outputs[name] = execution?.output ?? '';
+        const [attempt] = await dkron.executions(name);
+        outputs[name] = attempt?.output ?? '';
       }
       expect(outputs).toEqual({
         'by-shell': `${cwd}\n${nobodyId}\n`,
@@ -70,8 +70,8 @@ describe.runIf(canRunAsNobody)('an agent that does not run as root', () => {
         const name = `as-${su.replace(':', '-')}`;
         await dkron.create({ name, executor_config: { command: 'id -u; cat', shell: 'true', payload: 'SGkK', su } });
         await dkron.run(name, '?wait');
-        const [execution] = await dkron.executions(name);
-        return execution?.output;
+        const [attempt] = await dkron.executions(name);
+        return attempt?.output;
       };
       for (const su of own) expect(await outputOf(su), su).toBe(`${nobodyId}\nHi\n`);
       for (const su of others) expect(await outputOf(su), su).toContain('not permitted');

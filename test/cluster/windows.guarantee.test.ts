@@ -77,9 +77,9 @@ describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
 
   async function resultOf(name: string): Promise<readonly [success: boolean, output: string]> {
     await until(`${name} has ended`, async () => (await api.executions(name)).some((one) => !isRunning(one)));
-    const executions = await api.executions(name);
-    expect(executions).toHaveLength(1);
-    return [executions[0]?.success ?? false, (executions[0]?.output ?? '').replaceAll('\r\n', '\n').trim()];
+    const attempts = await api.executions(name);
+    expect(attempts).toHaveLength(1);
+    return [attempts[0]?.success ?? false, (attempts[0]?.output ?? '').replaceAll('\r\n', '\n').trim()];
   }
 
   const runJob = async (config: Config, keys: object = {}) => resultOf(await startJob(config, keys));

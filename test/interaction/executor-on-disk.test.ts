@@ -9,7 +9,7 @@ import { limits } from '../../actors/executor/core/worker.ts';
 import { noGuard } from '../../actors/executor/guard.ts';
 import { openJournalFile } from '../../actors/executor/open-journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../actors/executor/protocol.ts';
-import { type Epoch, executionId, jobName, nodeName, stamp, term, wallMs, wallNs } from '../../src/common/units.ts';
+import { attemptIdOf, type Epoch, jobName, nodeName, stamp, term, wallMs, wallNs } from '../../src/common/units.ts';
 import { createHttpExecutor } from '../../src/executors/http/executor.ts';
 import { localRef } from '../../src/runtime/types.ts';
 import { ActorHarness } from '../support/fakes/fake-context.ts';
@@ -72,7 +72,7 @@ class Life {
   }
 }
 
-const idOf = (number: number) => executionId(stamp(1_700_000_000_000_000_000n + BigInt(number)), node);
+const idOf = (number: number) => attemptIdOf(stamp(1_700_000_000_000_000_000n + BigInt(number)), node);
 
 const start = (number: number, life: Epoch): ExecutorCommand => ({
   type: 'start',
@@ -98,7 +98,7 @@ const start = (number: number, life: Epoch): ExecutorCommand => ({
   },
 });
 
-it('after a restart, the executor reports exactly the finished executions that were not committed', async () => {
+it('after a restart, the executor reports exactly the finished attempts that were not committed', async () => {
   const first = await Life.begin();
   for (const number of [1, 2, 3]) first.harness.deliver(start(number, first.epoch));
   await first.until('executionFinished', 3);

@@ -172,7 +172,7 @@ describe('a burst that lasts longer than the catch-up window', () => {
         agent.crashMachine();
         // Until the leader notices, it may assign a few more.
         cluster.simulation.runFor(random.between(500, 5_000));
-        cluster.state.eachOpenExecution(({ node, job }) => node !== agent.node.name || open.push(job));
+        cluster.state.eachOpenAttempt(({ node, job }) => node !== agent.node.name || open.push(job));
         const calls = open.filter((job) => job === 'greedy' || jobs.indexOf(job) < 70);
         expect(calls.length).toBeLessThanOrEqual(CONNECTIONS + RESERVE);
         for (const job of open) handedOver.add(job);

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { giveUpTimeoutMs, limits } from '../../actors/dispatcher/core/open-executions.ts';
+import { giveUpTimeoutMs, limits } from '../../actors/dispatcher/core/open-attempts.ts';
 import { jobName } from '../../src/common/units.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';

@@ -3,7 +3,7 @@ import { limits as matchingLimits } from '../../actors/api/nodes/node-matching.t
 import { oncePerKey } from '../../src/common/caches.ts';
 import { limits as changeLimits } from '../../src/state/jobs/job-changes.ts';
 import { jobLimits } from '../../src/state/jobs/limits.ts';
-import { limits as undoneLimits } from '../../src/state/runs/unrepeated/undone-plans.ts';
+import { limits as undoneLimits } from '../../src/state/runs/not-done/undone-plans.ts';
 import { isSample, onlyInFull } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
 import { exceptionsOf } from './counting/exceptions.ts';

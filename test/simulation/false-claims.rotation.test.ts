@@ -150,8 +150,8 @@ describe.each(['member', 'outbound'])('a mock agent (%s)', (kind) => {
     expect(scene.startsWithin(5_000)).toBe(5);
     const runs = scene.call<{ job: string; status: string }[]>('GET', '/v1/runs');
     expect(runs.find(({ job }) => job === 'own')?.status).toMatch(/succe|failed/);
-    const [execution] = scene.call<{ output?: string }[]>('GET', '/v1/jobs/own/executions');
-    expect(execution?.output?.length ?? 0).toBeLessThanOrEqual(outputLimits.outputLimitBytes);
+    const [attempt] = scene.call<{ output?: string }[]>('GET', '/v1/jobs/own/executions');
+    expect(attempt?.output?.length ?? 0).toBeLessThanOrEqual(outputLimits.outputLimitBytes);
   });
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ExecutorCommand } from '../../actors/executor/protocol.ts';
-import { type ExecutionId, jobName } from '../../src/common/units.ts';
+import { type AttemptId, jobName } from '../../src/common/units.ts';
 import { localRef } from '../../src/runtime/types.ts';
 import { firstResultOf } from '../../src/state/runs/attempts/attempt-state.ts';
 import { HandoverScene } from './support/handover-storm.ts';
@@ -102,8 +102,8 @@ function recover({ scene, agent, id }: Attempt) {
   if (!agent.node.running) agent.node.start();
   scene.pass(30_000);
   const leader = scene.fleet.awaitLeader();
-  const execution = leader.read()?.execution(jobName('backup'), id as ExecutionId) ?? expect.fail('it must be stored');
-  return { result: firstResultOf(execution), shown: scene.get(`/v1/jobs/backup/executions/${id}`) };
+  const attempt = leader.read()?.execution(jobName('backup'), id as AttemptId) ?? expect.fail('it must be stored');
+  return { result: firstResultOf(attempt), shown: scene.get(`/v1/jobs/backup/executions/${id}`) };
 }
 
 describe.each([

@@ -52,7 +52,7 @@ it('nodes that no longer match lose their rows and start nothing, also without p
   const before = successes('dump@a1');
   fleet.simulation.runFor(40_000);
   for (const { name } of jobs) expect(rowsOf(reader(), jobName(name))).toMatchObject([{ node: 'a2' }]);
-  expect(reader().job('dump@a1')).toMatchObject({ successCount: before, unrepeated: null });
+  expect(reader().job('dump@a1')).toMatchObject({ successCount: before, notDone: null });
   expect(successes('dump@a2')).toBeGreaterThan(before + 5);
 }, 120_000);
 

@@ -123,7 +123,7 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
   });
 
   it.each(seeds)(
-    'the previous release reads all jobs and executions of a backup in its format (seed %i)',
+    'the previous release reads all jobs and attempts of a backup in its format (seed %i)',
     async (seed) => {
       const { FrameParser, decodeFrame } = await loadPreviousRelease(program);
       const read = (bytes: Uint8Array) => [...new FrameParser().push(bytes)].map(decodeFrame);
@@ -134,8 +134,8 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
         const names = state.reader.jobNamesAfter('', Number.MAX_SAFE_INTEGER);
         const records = read(backupBytes(state, true));
         expect(records.flatMap((one) => (one.type === 'job' ? one.job.name : [])).sort()).toEqual(names.toSorted());
-        const executions = names.flatMap((name) => state.executions(name));
-        expect(records.filter(({ type }) => type === 'execution')).toHaveLength(executions.length);
+        const attempts = names.flatMap((name) => state.executions(name));
+        expect(records.filter(({ type }) => type === 'execution')).toHaveLength(attempts.length);
       }
     },
   );

@@ -205,7 +205,7 @@ describe('a host that refuses calls', () => {
     expect(cluster.problemsWithoutRuns()).toEqual([]);
     // The first due time of each job waits, and those of the last minute.
     expect(cluster.state.list('work').length).toBeLessThanOrEqual(4 * jobs.length + 1);
-    expect(cluster.state.list('unrepeated').map(({ reason }) => reason?.code)).toContain('host_refusing');
+    expect(cluster.state.list('notDone').map(({ reason }) => reason?.code)).toContain('host_refusing');
     cluster.simulation.runFor(360_000);
     expect(cluster.problemsWithoutRuns()).toEqual([expect.stringContaining('app refuses calls (Retry-After)')]);
     for (const job of [...jobs, 'nightly-0']) cluster.ask('DELETE', `/v1/jobs/${job}`);

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { giveUpTimeoutMs } from '../../actors/dispatcher/core/open-executions.ts';
+import { giveUpTimeoutMs } from '../../actors/dispatcher/core/open-attempts.ts';
 import { assert } from '../../src/common/assert.ts';
 import { jobName } from '../../src/common/units.ts';
 import { textOf } from '../support/api/api-harness.ts';

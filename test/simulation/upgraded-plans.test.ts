@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { runToCompletion } from '../../src/common/time-slices.ts';
 import { wallMs } from '../../src/common/units.ts';
+import { notDoneRuns } from '../../src/state/runs/not-done/not-done-reads.ts';
 import { planOfKey } from '../../src/state/runs/planned/find-plan.ts';
 import { readPlanBacklogs } from '../../src/state/runs/planned/plan-backlogs.ts';
 import { inUtc } from '../../src/state/runs/timing/may-start.ts';
-import { unrepeatedRuns } from '../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { startDuePlans } from '../support/state/due-plans.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
 import { remind, repeatedKeys, undoneKeys, unsentKeys } from './support/plans-in-each-state.ts';
@@ -37,11 +37,11 @@ it.each([
       state.assignAll();
       state.finishAll(remind);
     }
-    const starts = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+    const starts = state.changes.flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
     expect(starts.flatMap(({ planKey }) => planKey ?? []).toSorted()).toEqual(unsentKeys.toSorted());
     expect(starts).toHaveLength(unsentKeys.length + repeated.slice(1).length);
     expect(repeated.map((key) => planOfKey(reader, remind, key)?.run.result)).toEqual(repeated.map(() => 'succeeded'));
-    expect(unrepeatedRuns(reader, remind).map(({ purpose }) => purpose.key)).toEqual(undoneKeys);
-    expect([backlogOf()?.waiting, state.job(remind).unrepeated?.listed, reader.list('unrepeated')]).toEqual([0, 2, []]);
+    expect(notDoneRuns(reader, remind).map(({ purpose }) => purpose.key)).toEqual(undoneKeys);
+    expect([backlogOf()?.waiting, state.job(remind).notDone?.listed, reader.list('notDone')]).toEqual([0, 2, []]);
   },
 );

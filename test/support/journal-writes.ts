@@ -1,7 +1,7 @@
 import type { JournalEntry, JournalWrite } from '../../actors/executor/core/types.ts';
-import { epoch, executionId, jobName, nodeName, stamp, wallNs } from '../../src/common/units.ts';
+import { attemptIdOf, epoch, jobName, nodeName, stamp, wallNs } from '../../src/common/units.ts';
 
-export const idOf = (number: number) => executionId(stamp(1_700_000_000_000_000_000n + BigInt(number)), nodeName('n0'));
+export const idOf = (number: number) => attemptIdOf(stamp(1_700_000_000_000_000_000n + BigInt(number)), nodeName('n0'));
 
 export const epochWrite = (number: number, bootId = 'boot'): JournalWrite => ({
   type: 'epoch',

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 export interface WaitOptions {
-  /** The awaited condition, for the error message: "job1 has 3 executions". */
+  /** The awaited condition, for the error message: "job1 has 3 attempts". */
   readonly what: string;
   readonly deadlineMs?: number;
   readonly intervalMs?: number;

@@ -1,8 +1,8 @@
 import { parseAst } from 'rolldown/parseAst';
 import { describe, expect, it } from 'vitest';
-import { endingJson } from '../../actors/api/runs/execution-texts.ts';
+import { endingJson } from '../../actors/api/runs/attempt-texts.ts';
 import { explainedJson } from '../../actors/api/runs/launch-schemas.ts';
-import { shownReason } from '../../src/cli/runs/execution-requests.ts';
+import { shownReason } from '../../src/cli/runs/attempt-requests.ts';
 import { reasonOf } from '../../src/cli/runs/failure-notes.ts';
 import { jobName } from '../../src/common/units.ts';
 import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
@@ -15,7 +15,7 @@ const internalWord = /(?<![-/\w.`{:]|carillon )(?:launch(?:es|ed|ing)?|execution
 
 /** Texts that are stored, that match Dkron's, that programs rely on, or that are names. */
 const fixedTexts: Readonly<Record<string, RegExp>> = {
-  'actors/api/runs/execution-schemas.ts': /^Execution$/,
+  'actors/api/runs/attempt-schemas.ts': /^Execution$/,
   'actors/api/server/events/routes.ts': /^Topics/,
   'actors/executor/core/journal-writer.ts': /^execution $/,
   'actors/notifier/general-deliveries.ts': /^ execution report$/,
@@ -23,8 +23,8 @@ const fixedTexts: Readonly<Record<string, RegExp>> = {
   'src/cli/runs/events.ts': /^(?:launch|execution) \w+$/,
   'src/cli/runs/launches.ts': /^launches \[job\]$/,
   'src/executors/plugins/dkron/processor.ts': /^Execution$/,
-  'src/executors/shell/execution.ts': /^execution time exceeding/,
-  'src/notifications/notifications.ts': /^\nExecution group: $/,
+  'src/executors/shell/attempt.ts': /^execution time exceeding/,
+  'src/notifications/notifications.ts': /^\nAttempt group: $/,
   'src/state/conversion/abandon-runs.ts': /^execution lost: /,
   'src/state/conversion/previous-reasons.ts': /./,
   'src/state/machine/ledger.ts': /^more executions run/,
@@ -50,7 +50,7 @@ function textsOf(node: SyntaxNode | null): readonly string[] {
 
 const countedNouns = /\b(?:quantity|countText|plural)\([^'\n]*'\w+'/g;
 
-describe('people read run and attempt, instead of launch and execution', () => {
+describe('people read run and attempt, instead of launch and attempt', () => {
   it('in the texts of the source code', { timeout: 60_000 }, () => {
     const found = readSources('src', 'actors')
       .filter(({ text }) => internalWord.test(text))

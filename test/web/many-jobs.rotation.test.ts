@@ -24,7 +24,7 @@ const plan: Plan = asked === undefined ? { jobs: 500, eventsPerSecond: 20, minut
  */
 const required = { slowMs: 100, slowShare: 0.05, growthPercent: 10 } as const;
 
-/** Each run causes four events: its launch and its execution both start and end. */
+/** Each run causes four events: its launch and its attempt both start and end. */
 const eventsPerRun = 4;
 
 /** Every tenth of the jobs that don't run has this status. */

@@ -218,8 +218,8 @@ describe('the page of a run', needsBrowser, () => {
     await visit('/ui/jobs', async (page) => {
       // The stamps of such runs can differ by 1 ns, which numbers in JavaScript can't represent. This makes it certain.
       await page.route(/\/v1\/executions\?.*_end=1000$/, async (route) => {
-        const executions: readonly { readonly group: number }[] = await (await route.fetch()).json();
-        await route.fulfill({ json: executions.map((one) => ({ ...one, group: executions[0]?.group })) });
+        const attempts: readonly { readonly group: number }[] = await (await route.fetch()).json();
+        await route.fulfill({ json: attempts.map((one) => ({ ...one, group: attempts[0]?.group })) });
       });
       await page.goto(address);
       await page.getByRole('heading', { name: 'Details' }).waitFor();

@@ -7,10 +7,10 @@ import { isInstanceName } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { findOutdatedReason, mayBeChosen } from '../../../src/state/runs/not-done/latest-only.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import type { Run } from '../../../src/state/runs/records.ts';
 import { isRunningAgain } from '../../../src/state/runs/results/run-results.ts';
-import { findOutdatedReason, mayBeChosen } from '../../../src/state/runs/unrepeated/latest-only.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Caller, mayUse } from './authentication.ts';
 
@@ -98,7 +98,7 @@ type RunAction = (typeof runActions)[number];
 export const isRepeatable = (job: JobRecord, work: Parameters<typeof findOutdatedReason>[1] | null): boolean =>
   isStartable(job) && (work === null || findOutdatedReason(job, work) === null || mayBeChosen(job, work));
 
-export const actionsOfListed = (caller: Caller | null, job: JobRecord, listed: UnrepeatedRun): readonly RunAction[] =>
+export const actionsOfListed = (caller: Caller | null, job: JobRecord, listed: NotDoneRun): readonly RunAction[] =>
   offered(caller, job.name, {
     rerun: isRepeatable(job, listed),
     dismiss: true,
@@ -108,7 +108,7 @@ export const actionsOfListed = (caller: Caller | null, job: JobRecord, listed: U
 interface RunAndWork {
   readonly record: Run;
   /** The record of its work, if that is not done. */
-  readonly listed: UnrepeatedRun | undefined;
+  readonly listed: NotDoneRun | undefined;
   /** The latest run that has repeated it. */
   readonly repetition: Pick<Run, 'result'> | null;
 }

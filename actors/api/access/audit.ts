@@ -60,7 +60,7 @@ const listAudit = route('GET /v1/audit', {
     _start: { ...index, description: 'Index of the first entry of the page, starting at 0.' },
     _end: {
       ...index,
-      description: `Index after the last entry of the page. A page has up to ${limits.auditRecordsPerPage.toLocaleString('en')} entries; default: ${runListLimits.executionsPerPage}.`,
+      description: `Index after the last entry of the page. A page has up to ${limits.auditRecordsPerPage.toLocaleString('en')} entries; default: ${runListLimits.attemptsPerPage}.`,
     },
     search: {
       ...text,
@@ -73,7 +73,7 @@ const listAudit = route('GET /v1/audit', {
     { query: { _start: start = 0, _end: end, search = '' } },
     { state, after }: Pick<Services, 'state' | 'after'>,
   ) {
-    const stop = Math.min(end ?? start + runListLimits.executionsPerPage, start + limits.auditRecordsPerPage);
+    const stop = Math.min(end ?? start + runListLimits.attemptsPerPage, start + limits.auditRecordsPerPage);
     const { audit } = state.access;
     if (search.trim() !== '')
       return ({ answer }) =>

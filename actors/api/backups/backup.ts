@@ -40,7 +40,7 @@ import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts
 import { plainStates } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { lostInBackup } from '../../../src/state/runs/attempts/ending-rows.ts';
 import { hasPassedSinceBackup, isListedByRestore } from '../../../src/state/runs/planned/restore-plans.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { threatensReserve } from '../../../src/store/disk-reserve.ts';
 import { local } from '../access/authentication.ts';
 import { type CalendarReads, calendarChange } from '../calendars/calendar-change.ts';
@@ -498,10 +498,10 @@ function readSome(frames: Generator<Frame>): BackupRecord[] | null {
 }
 
 /**
- * Converts an execution that was running when the backup was made. This cluster can't find out how it ended, so it
+ * Converts an attempt that was running when the backup was made. This cluster can't find out how it ended, so it
  * counts as lost.
  */
-function lost(record: ExecutionRecord, { createdAtMs }: BackupHeader): ImportItem {
+function lost(record: AttemptRecord, { createdAtMs }: BackupHeader): ImportItem {
   const finishedAtNs = wallNsOf(createdAtMs);
   return {
     type: 'execution',

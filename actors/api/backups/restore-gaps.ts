@@ -6,11 +6,11 @@ import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { PausedJob, SchedulePause } from '../../../src/state/pauses/records.ts';
 import { forDueTime } from '../../../src/state/runs/launch/purposes.ts';
+import { limits } from '../../../src/state/runs/not-done/not-done-ledger.ts';
+import type { BackedUpWork } from '../../../src/state/runs/not-done/saved-records.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
 import { periodOf } from '../../../src/state/runs/timing/period.ts';
-import type { BackedUpWork } from '../../../src/state/runs/unrepeated/saved-records.ts';
-import { limits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 
 type Rules = Pick<JobRules, 'dueTimes'>;
 
@@ -100,7 +100,7 @@ function dueTimesSince(rules: Rules, job: JobRecord, skippedMs: number, nowMs: W
   const last = readTimes(
     rules,
     job,
-    wallMs(Math.max(lastMs, untilMs - (stepMs * limits.unrepeatedDueTimes) / 2)),
+    wallMs(Math.max(lastMs, untilMs - (stepMs * limits.notDoneDueTimes) / 2)),
     untilMs,
   );
   const toMs = last.times.at(-1) ?? first.nextMs;
@@ -111,7 +111,7 @@ function dueTimesSince(rules: Rules, job: JobRecord, skippedMs: number, nowMs: W
 function readTimes(rules: Rules, job: JobRecord, afterMs: WallMs, untilMs: number) {
   const times: WallMs[] = [];
   for (const atMs of rules.dueTimes(job, job.anchorMs, afterMs)) {
-    if (atMs > untilMs || times.length === limits.unrepeatedDueTimes) return { times, nextMs: atMs };
+    if (atMs > untilMs || times.length === limits.notDoneDueTimes) return { times, nextMs: atMs };
     times.push(atMs);
   }
   return { times, nextMs: 0 };

@@ -1,4 +1,4 @@
-import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
+import { type AttemptId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { isResultTokenOf, readResultToken } from '../../../src/security/result-tokens.ts';
 import { readSigningKeys } from '../../../src/security/standard-webhooks.ts';
@@ -90,7 +90,7 @@ function reportOf(job: string, { error, exitCode }: Signal, output: Uint8Array):
 /** A heartbeat, or an attempt whose result an application reports. */
 interface Target {
   readonly job: JobRecord;
-  readonly attempt: ExecutionId | null;
+  readonly attempt: AttemptId | null;
 }
 
 function findTarget(services: InboundServices, secret: string): Result<Target> {
@@ -106,7 +106,7 @@ function findTarget(services: InboundServices, secret: string): Result<Target> {
   const key = openSecret(services, keyName);
   if (!key.ok) return failure(key.failure.code);
   const isValid = isResultTokenOf(secret, named, readSigningKeys(key.value) ?? []);
-  return isValid ? { ok: true, value: { job, attempt: named.execution as ExecutionId } } : failure('url_not_found');
+  return isValid ? { ok: true, value: { job, attempt: named.execution as AttemptId } } : failure('url_not_found');
 }
 
 function commandOf(call: Call, secret: string, suffix: string, { job, attempt }: Target, services: InboundServices) {

@@ -7,11 +7,11 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { periodOf } from '../../../src/state/runs/timing/period.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
 import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.ts';
 import { actionsOfJob } from '../access/actions.ts';
@@ -35,8 +35,8 @@ export function healthJson(
   const { state, rules } = services;
   const job = known ?? state.job(name);
   if (job === undefined) return {};
-  const { unrepeated, lastDone, parentJob } = job;
-  const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
+  const { notDone, lastDone, parentJob } = job;
+  const isBehindSuccess = notDone !== null && notDone.latestMs < (lastDone?.forMs ?? 0);
   const isUndecided = isBehindSuccess && job.heartbeat === null && job.latestOnly === null;
   const undone = findUndoneDueRun(state, name, job);
   const verdict = judgeJob(services, job);
@@ -76,12 +76,10 @@ function chainJson(
   caller: Caller | null,
   job: JobRecord,
 ) {
-  const { name, unrepeated } = job;
+  const { name, notDone } = job;
   const hasChildren = job.dependentJobs !== null;
-  const isStep = unrepeated !== null && (hasChildren || job.parentJob !== '');
-  const listed = isStep
-    ? findUnrepeated(state, { name, unrepeated }, { forMs: unrepeated.latestMs, id: '' })
-    : undefined;
+  const isStep = notDone !== null && (hasChildren || job.parentJob !== '');
+  const listed = isStep ? findNotDone(state, { name, notDone }, { forMs: notDone.latestMs, id: '' }) : undefined;
   const paused = hasChildren ? findPausedSteps(state, name, nowMs()).filter(pauseTestFor(caller)) : [];
   return {
     undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),
@@ -94,10 +92,10 @@ function chainJson(
 export function findUndoneDueRun(
   state: Services['state'],
   name: JobName,
-  { unrepeated, highWaterMs }: Pick<JobRecord, 'unrepeated' | 'highWaterMs'>,
-): UnrepeatedRun | undefined {
-  if (unrepeated === null || unrepeated.dueRecords === 0 || unrepeated.latestMs < highWaterMs) return undefined;
-  return findUnrepeated(state, { name, unrepeated }, { forMs: highWaterMs, id: '' });
+  { notDone, highWaterMs }: Pick<JobRecord, 'notDone' | 'highWaterMs'>,
+): NotDoneRun | undefined {
+  if (notDone === null || notDone.dueRecords === 0 || notDone.latestMs < highWaterMs) return undefined;
+  return findNotDone(state, { name, notDone }, { forMs: highWaterMs, id: '' });
 }
 
 function heldUntilOf({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, job: JobRecord): string | undefined {

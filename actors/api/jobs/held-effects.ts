@@ -46,7 +46,7 @@ export function describeHeldWork(services: Sources, stored: JobRecord, job: Subm
 /** Its node has got the time limit with its start. */
 function describeRunningAttempt({ state }: Sources, stored: JobRecord, job: SubmittedJob): string | false {
   if (stored.runTimeout !== endOfHours || (job.hours === stored.hours && job.runTimeout === endOfHours)) return false;
-  const [attempt] = state.openExecutions(stored.name);
+  const [attempt] = state.openAttempts(stored.name);
   const closing = attempt && state.get('runs', keyOfRun(attempt.job, attempt.runStamp))?.closing;
   return closing !== undefined && `the attempt that is running is still stopped at ${closing.localTime}`;
 }

@@ -1,11 +1,11 @@
-import { executionId, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import { attemptIdOf, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
-import type { ExecutionRecord, Run, RunResult } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Run, RunResult } from '../../../src/state/runs/records.ts';
 import { isRunResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
@@ -91,14 +91,14 @@ const runActions = (state: StateReads, { name }: JobRecord, times: LocalTimes): 
 
 /** The attempts of a run to which its actions refer. */
 interface NamedAttempts {
-  readonly first: ExecutionRecord | undefined;
+  readonly first: AttemptRecord | undefined;
   /** One attempt for each user. Otherwise, stopping a run on many nodes would push all other actions out of the list. */
-  readonly firstStopped: ReadonlyMap<string, ExecutionRecord>;
+  readonly firstStopped: ReadonlyMap<string, AttemptRecord>;
 }
 
 function findNamedAttempts(state: StateReads, run: Run): NamedAttempts {
-  let first: ExecutionRecord | undefined;
-  const firstStopped = new Map<string, ExecutionRecord>();
+  let first: AttemptRecord | undefined;
+  const firstStopped = new Map<string, AttemptRecord>();
   state.visitAttempts(run, (attempt) => {
     if (first === undefined || isEarlier(attempt, first)) first = attempt;
     if (attempt.stop !== 'request' || attempt.state.result === 'running') return;
@@ -110,7 +110,7 @@ function findNamedAttempts(state: StateReads, run: Run): NamedAttempts {
 }
 
 /** Null if no user has started the run. */
-function startAction(run: Run, first: ExecutionRecord, times: LocalTimes): Action | null {
+function startAction(run: Run, first: AttemptRecord, times: LocalTimes): Action | null {
   const { runStamp, startedBy, result } = run;
   const kind = kindOf(run, times);
   // An application plans runs all the time, and those that have succeeded would bury what people have tried.
@@ -123,16 +123,16 @@ function startAction(run: Run, first: ExecutionRecord, times: LocalTimes): Actio
     by: nameOf(startedBy?.who ?? ''),
     type: 'run',
     text: startedBy?.how === 'done' ? kind : `${kind}${other}, ${end}`,
-    execution: executionId(first.stamp, first.node),
+    execution: attemptIdOf(first.stamp, first.node),
   };
 }
 
-const stopAction = (run: Run, who: string, attempt: ExecutionRecord, times: LocalTimes): Action => ({
+const stopAction = (run: Run, who: string, attempt: AttemptRecord, times: LocalTimes): Action => ({
   atMs: wallMsOf(attempt.finishedAtNs),
   by: nameOf(who),
   type: 'stopped',
   text: `Stopped the run of ${times.at(run.scheduledAtMs)}`,
-  execution: executionId(attempt.stamp, attempt.node),
+  execution: attemptIdOf(attempt.stamp, attempt.node),
 });
 
 /** Null if no user has started the run. */

@@ -1,4 +1,4 @@
-import { executionId, type JobName, jobName } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
   count,
@@ -44,7 +44,7 @@ import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { lastPauseJson } from '../pauses/pause-json.ts';
 import type { AttentionServices } from '../problems/attention/rows.ts';
-import { latestRunsJson } from '../runs/execution-texts.ts';
+import { latestRunsJson } from '../runs/attempt-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
@@ -75,7 +75,7 @@ import { jobsWithUndoneInstances } from './nodes/undone-instances.ts';
 import { checkSecretsWanted, hideFrom, mayChangeJob, secretsParameter } from './shown-secrets.ts';
 
 const limits = {
-  /** Maximum number of latest executions per job in a list of jobs. */
+  /** Maximum number of latest attempts per job in a list of jobs. */
   runsPerListedJob: 50,
 } as const;
 
@@ -195,7 +195,7 @@ const listJobs = route('GET /v1/jobs', {
       status: status === '' ? null : status === 'untriggered' ? '' : status,
       disabled: disabled === '' ? null : disabled === 'true',
       ...(String(query.not_repeated) === 'true' && {
-        hasUnrepeated: true,
+        hasNotDone: true,
         withUndoneInstances: jobsWithUndoneInstances(services.state),
       }),
       isBlocked: String(query.blocked) === 'true',
@@ -703,12 +703,12 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   },
 });
 
-const namedExecutions = 5;
+const namedAttempts = 5;
 
 function stillRunning(state: StateReads, job: JobName): readonly Header[] {
-  const running = state.openExecutions(job);
+  const running = state.openAttempts(job);
   if (running.length === 0) return [];
-  const ids = running.slice(0, namedExecutions).map(({ stamp, node }) => executionId(stamp, node));
+  const ids = running.slice(0, namedAttempts).map(({ stamp, node }) => attemptIdOf(stamp, node));
   const more = running.length > ids.length ? ` and ${running.length - ids.length} more` : '';
   return [
     [

@@ -184,12 +184,12 @@ function* rehearseOne(
 }
 
 /**
- * The durations of the latest executions in ms, oldest first. If no executions are stored, the only value is the
+ * The durations of the latest attempts in ms, oldest first. If no attempts are stored, the only value is the
  * average duration on the latest day with a success.
  */
 function recentDurations({ state }: Pick<Services, 'state'>, job: JobRecord): readonly number[] {
   const ended = state
-    .latestExecutions(job.name, limits.rehearsedDurations)
+    .lastAttemptsOfJob(job.name, limits.rehearsedDurations)
     .filter(({ state }) => state.result === 'success' || state.result === 'failed');
   if (ended.length > 0) {
     return ended.map((one) => Math.max(0, Number((one.finishedAtNs - one.startedAtNs) / 1_000_000n))).reverse();

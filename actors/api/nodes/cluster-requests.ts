@@ -5,7 +5,7 @@ import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import type { OutputPiece } from '../../../src/state/outputs/whole-outputs.ts';
-import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
+import type { BusyAttempt, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
 import type { ReadOutput } from '../../executor/protocol.ts';
 import type { LogCommand, RemovalReply, ServersReply } from '../../log/protocol.ts';
@@ -25,7 +25,7 @@ import type { ClusterMember, KnownCluster, LeaderClient, LeaderOutcome } from '.
 
 /** Requests to other actors that don't change the replicated state of the jobs. */
 export interface ClusterRequests {
-  listBusy(done: Done<readonly BusyExecution[]>): void;
+  listBusy(done: Done<readonly BusyAttempt[]>): void;
   /** Live nodes that refuse to run jobs for this cluster. */
   listRefusing(done: Done<readonly RefusingNode[]>): void;
   /** Lists or changes the encryption keys of all nodes. */
@@ -36,7 +36,7 @@ export interface ClusterRequests {
    */
   cancelLeave(node: NodeName, done: Done<boolean>): void;
   /**
-   * Makes a node leave the cluster when its executions have ended. If `node` is null, this node leaves. The result
+   * Makes a node leave the cluster when its attempts have ended. If `node` is null, this node leaves. The result
    * contains all members of the cluster.
    */
   leave(node: NodeName | null, done: Done<readonly ClusterMember[]>): void;
@@ -124,8 +124,8 @@ export class ActorRequests<Message> implements ClusterRequests {
     this.#cluster = cluster;
   }
 
-  listBusy(done: Done<readonly BusyExecution[]>): void {
-    this.#leader.request<readonly BusyExecution[]>({ type: 'listBusy' }, BUSY_TIMEOUT_MS, (outcome) =>
+  listBusy(done: Done<readonly BusyAttempt[]>): void {
+    this.#leader.request<readonly BusyAttempt[]>({ type: 'listBusy' }, BUSY_TIMEOUT_MS, (outcome) =>
       done(answerOf(outcome)),
     );
   }

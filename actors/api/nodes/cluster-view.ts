@@ -16,7 +16,7 @@ import type { Member, MemberStatus, MembersEvent, MembershipCommand } from '../.
 export interface ClusterMember
   extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft' | 'isLongAway' | 'hasDied'> {
   readonly storeId?: Member['storeId'];
-  /** Set if the node may not start new executions. */
+  /** Set if the node may not start new attempts. */
   readonly cordon?: Cordon;
 }
 

@@ -44,7 +44,7 @@ const regionServer = named(
   }),
 );
 
-/** This node leaves the cluster when its executions have ended. */
+/** This node leaves the cluster when its attempts have ended. */
 const leave = route('POST /v1/leave', {
   id: 'leave',
   tag: 'default',
@@ -72,7 +72,7 @@ const leave = route('POST /v1/leave', {
       ),
 });
 
-/** The node gets no new work, and leaves the cluster when its running executions have ended. */
+/** The node gets no new work, and leaves the cluster when its running attempts have ended. */
 const drainNode = route('POST /v1/members/:node/drain', {
   id: 'drainMember',
   tag: 'members',

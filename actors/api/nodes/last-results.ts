@@ -1,4 +1,4 @@
-import { executionId, type JobName, type NodeName } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, type NodeName } from '../../../src/common/units.ts';
 import { objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
@@ -36,13 +36,13 @@ export function lastResultOn(
         state: row.failuresInRow === 0 ? 'succeeded' : failure,
         at: timeOf(latest.atMs),
         scheduled_at: timeOf(latest.forMs),
-        execution: executionId(latest.stamp, node),
+        execution: attemptIdOf(latest.stamp, node),
         last_success: row.lastSuccess === null ? undefined : timeOf(row.lastSuccess.atMs),
       },
     ];
   }
   const ended = state
-    .latestExecutions(job, limits.searchedAttemptsOfNode)
+    .lastAttemptsOfJob(job, limits.searchedAttemptsOfNode)
     .filter((one) => one.node === node && one.state.result !== 'running' && !one.wiped);
   const [last] = ended;
   if (last === undefined) return [];
@@ -54,7 +54,7 @@ export function lastResultOn(
       state: last === success ? 'succeeded' : failure,
       at: timeOfNs(last.finishedAtNs),
       scheduled_at: timeOf(last.scheduledAtMs),
-      execution: executionId(last.stamp, node),
+      execution: attemptIdOf(last.stamp, node),
       last_success: success && timeOfNs(success.finishedAtNs),
     },
   ];

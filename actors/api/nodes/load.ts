@@ -22,7 +22,7 @@ import type { Services } from '../server/services.ts';
 import type { ClusterMember } from './cluster-view.ts';
 
 export const limits = {
-  /** The failure rates of the nodes are computed from this many of the latest executions in the cluster. */
+  /** The failure rates of the nodes are computed from this many of the latest attempts in the cluster. */
   countedRuns: 500,
 } as const;
 
@@ -54,16 +54,16 @@ interface RecentRuns {
   failed: number;
 }
 
-/** For each node, the number of recent executions, and how many of them have failed. */
+/** For each node, the number of recent attempts, and how many of them have failed. */
 function recentRuns(services: EndReads, done: (runs: ReadonlyMap<NodeName, RecentRuns>) => void): void {
-  findEndedLast(services, { count: limits.countedRuns, results: endStates }, (executions) => {
+  findEndedLast(services, { count: limits.countedRuns, results: endStates }, (attempts) => {
     const runs = new Map<NodeName, RecentRuns>();
-    for (const execution of executions) {
-      const { node } = execution;
+    for (const attempt of attempts) {
+      const { node } = attempt;
       const of = runs.get(node) ?? { ended: 0, failed: 0 };
       runs.set(node, of);
       of.ended += 1;
-      if (!hasSucceeded(execution) && execution.stop === null) of.failed += 1;
+      if (!hasSucceeded(attempt) && attempt.stop === null) of.failed += 1;
     }
     done(runs);
   });

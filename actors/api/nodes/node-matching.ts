@@ -207,7 +207,7 @@ export class NodeMatching {
     this.#missingSinceMs.set(node, sinceMs);
     const owesNothing = ({ name }: JobRecord): boolean => {
       const progress = state.get('progress', instanceName(name, node));
-      return progress === undefined || (progress.unrepeated === null && progress.openRuns === 0);
+      return progress === undefined || (progress.notDone === null && progress.openRuns === 0);
     };
     return nowMs() - sinceMs >= limits.forgottenNodeMs && chain.every(owesNothing);
   }

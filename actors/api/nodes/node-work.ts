@@ -1,6 +1,6 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -14,14 +14,14 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
-import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
+import { notDoneParts } from '../../../src/state/runs/not-done/long-lists.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
+import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
+import { UnreadPlans } from '../../../src/state/runs/not-done/unread-plans.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { nodeStates, nodeStateTitles } from '../jobs/nodes/node-groups.ts';
 import { workOnNode } from '../jobs/nodes/read-nodes.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { usualDurations } from '../runs/attempt-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
 import { timeOf } from '../server/answers.ts';
@@ -107,13 +107,13 @@ interface Found {
   readonly prefix: string;
   /** Whether the caller may see a job, and it matches their search. */
   readonly isListed: (job: JobName) => boolean;
-  readonly executions: readonly ExecutionRecord[];
+  readonly executions: readonly AttemptRecord[];
   readonly waiting: readonly UnplacedWork[];
   readonly due: readonly NextStart[];
   readonly onlyHere: readonly JobName[];
 }
 
-interface OwedRun extends Partial<Pick<UnrepeatedRun, 'purpose' | 'reason' | 'nodes'>> {
+interface OwedRun extends Partial<Pick<NotDoneRun, 'purpose' | 'reason' | 'nodes'>> {
   readonly job: JobName;
   readonly atMs: WallMs;
   readonly state: string;
@@ -175,7 +175,7 @@ function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiti
     const namesNodes = [...first, ...lastUndonePlans(state, job, 1)].some(({ nodes }) => nodes !== undefined);
     return namesNodes ? undefined : first;
   });
-  for (const runs of unrepeatedParts(state, undefined, unread.sample)) {
+  for (const runs of notDoneParts(state, undefined, unread.sample)) {
     for (const run of runs) if (isOwed(run.job, run.nodes)) owed.add(run, 1 + unread.takeFor([run]).runs);
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
@@ -229,7 +229,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     answer: rebootSentences(services, found, running.length),
     running: firstRows(listedRunning, ({ job, stamp, node, startedAtNs }) => ({
       job,
-      execution: executionId(stamp, node),
+      execution: attemptIdOf(stamp, node),
       started_at: timeOf(wallMs(Number(startedAtNs / 1_000_000n))),
       usual_ms: usualMs(job) ?? undefined,
     })),

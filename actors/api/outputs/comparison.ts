@@ -1,4 +1,4 @@
-import type { ExecutionId } from '../../../src/common/units.ts';
+import type { AttemptId } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -12,12 +12,12 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
-import { recentExecutions } from '../runs/execution-json.ts';
-import { recentExecution } from '../runs/execution-schemas.ts';
-import { startOf } from '../runs/execution-texts.ts';
-import { findExecution } from '../runs/executions.ts';
+import { recentAttempts } from '../runs/attempt-json.ts';
+import { recentAttempt } from '../runs/attempt-schemas.ts';
+import { startOf } from '../runs/attempt-texts.ts';
+import { findAttemptById } from '../runs/attempts.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -28,8 +28,8 @@ const outputLine = objectOf({ line: count, text });
 const comparisonSchema = named(
   'Comparison',
   objectOf({
-    good: recentExecution,
-    run: recentExecution,
+    good: recentAttempt,
+    run: recentAttempt,
     settings: changedSettings,
     changed_by: {
       ...listOf(objectOf({ id: text, who: text, at: time })),
@@ -48,7 +48,7 @@ const comparisonSchema = named(
 
 type Comparison = ValueOf<typeof comparisonSchema>;
 
-const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/comparison', {
+const compareAttempts = route('GET /v1/jobs/:job/executions/:execution/comparison', {
   id: 'compareExecution',
   tag: 'executions',
   summary: 'Compare an attempt with the last successful one before it.',
@@ -64,28 +64,28 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
   errors: ['job_not_found', 'execution_not_found'],
   handle({ path, query }, services: Pick<Services, 'cluster' | 'state' | 'rules' | 'secrets' | 'nowMs'>) {
     const { state, secrets } = services;
-    const run = findExecution(services, path);
+    const run = findAttemptById(services, path);
     const good =
       query.with === undefined
         ? (lastGood(state, run) ?? refuse('execution_not_found', 'No earlier successful run is stored.'))
-        : (state.execution(run.job, query.with as ExecutionId) ?? refuse('execution_not_found'));
+        : (state.execution(run.job, query.with as AttemptId) ?? refuse('execution_not_found'));
     const changes = changesOf(state, run.job) ?? [];
     const [before, after] = [good, run].map((one) => versionAt(changes, one));
     const settings = before == null || after == null ? [] : settingsJson(before, after, (job) => secrets.hide(job));
-    const shown = recentExecutions(services);
+    const shown = recentAttempts(services);
     const output = shownLines(linesOf(state, good), linesOf(state, run), query.times === true);
     return { good: shown(good), run: shown(run), settings, changed_by: between(changes, good, run), output };
   },
 });
 
-const lastGood = (state: StateReads, run: ExecutionRecord): ExecutionRecord | undefined =>
+const lastGood = (state: StateReads, run: AttemptRecord): AttemptRecord | undefined =>
   state.executions(run.job).findLast(({ state, stamp }) => state.result === 'success' && stamp < run.stamp);
 
-/** The settings of the job when the execution started. */
-const versionAt = (changes: readonly ShownChange[], run: ExecutionRecord): ShownChange['after'] | undefined =>
+/** The settings of the job when the attempt started. */
+const versionAt = (changes: readonly ShownChange[], run: AttemptRecord): ShownChange['after'] | undefined =>
   changes.find(({ by }) => by === null || by.atMs <= startOf(run))?.after;
 
-function between(changes: readonly ShownChange[], a: ExecutionRecord, b: ExecutionRecord): Comparison['changed_by'] {
+function between(changes: readonly ShownChange[], a: AttemptRecord, b: AttemptRecord): Comparison['changed_by'] {
   const [from = 0, to = 0] = [startOf(a), startOf(b)].sort((one, two) => one - two);
   return changes.flatMap(({ id, by, type }) =>
     type === 'changed' && by !== null && by.atMs > from && by.atMs <= to
@@ -107,9 +107,9 @@ interface Lines {
 }
 
 /** The output of the job itself, without the first line, in which Carillon gives the reason for a failure. */
-function linesOf(state: StateReads, execution: ExecutionRecord): Lines {
-  const lines = new TextDecoder().decode(state.output(execution)).replace(/\n$/, '').split('\n');
-  const own = execution.state.result === 'success' || execution.droppedBytes > 0 ? lines : lines.slice(1);
+function linesOf(state: StateReads, attempt: AttemptRecord): Lines {
+  const lines = new TextDecoder().decode(state.output(attempt)).replace(/\n$/, '').split('\n');
+  const own = attempt.state.result === 'success' || attempt.droppedBytes > 0 ? lines : lines.slice(1);
   const texts = own.slice(-comparedLines);
   return { texts, before: own.length - texts.length };
 }
@@ -206,4 +206,4 @@ export function foldEqualLines(pairs: readonly LinePair[]): readonly ShownPair[]
   return shown;
 }
 
-export const comparisonRoutes = [compareExecutions];
+export const comparisonRoutes = [compareAttempts];

@@ -1,15 +1,15 @@
-import { type ExecutionId, type JobName, type NodeName, type Term, wallMsOf } from '../../../src/common/units.ts';
+import { type AttemptId, type JobName, type NodeName, type Term, wallMsOf } from '../../../src/common/units.ts';
 import type { Context } from '../../../src/runtime/types.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { Caller } from '../access/authentication.ts';
 import type { ApiCommand } from '../protocol.ts';
-import { ExecutionWatchers } from '../runs/execution-watchers.ts';
+import { AttemptWatchers } from '../runs/attempt-watchers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { EventHub } from '../server/events/event-hub.ts';
 import type { AnswerStream } from '../server/http.ts';
@@ -27,8 +27,8 @@ export const limits = {
 } as const;
 
 /**
- * Requests the live output of running executions from the leader's dispatcher, for clients that read the output of an
- * execution while it runs, or listen to events. An agent is only connected to the leader, so all other servers receive
+ * Requests the live output of running attempts from the leader's dispatcher, for clients that read the output of an
+ * attempt while it runs, or listen to events. An agent is only connected to the leader, so all other servers receive
  * its output through the leader.
  */
 export class OutputSubscription {
@@ -50,7 +50,7 @@ export class OutputSubscription {
     );
   }
 
-  /** Subscribes to the output of all executions if `isWanted` is true, and otherwise cancels that subscription. */
+  /** Subscribes to the output of all attempts if `isWanted` is true, and otherwise cancels that subscription. */
   subscribeToAll(isWanted: boolean): void {
     this.#wantsAll = isWanted;
     this.#send({ type: 'followAllOutput', isWanted, watcher: this.#context.self });
@@ -97,8 +97,8 @@ export class OutputSubscription {
     events.output({ ...event, offset: event.offset + cutBytes, chunk: event.chunk.subarray(cutBytes) });
   }
 
-  /** Subscribes to the output of one execution if `isWanted` is true, and otherwise cancels that subscription. */
-  #subscribe(id: ExecutionId, isWanted: boolean): void {
+  /** Subscribes to the output of one attempt if `isWanted` is true, and otherwise cancels that subscription. */
+  #subscribe(id: AttemptId, isWanted: boolean): void {
     this.#send({ type: isWanted ? 'followOutput' : 'unfollowOutput', id, watcher: this.#context.self });
   }
 
@@ -112,10 +112,10 @@ const NEWLINE = 0x0a;
 /** Stored output is sent in pieces of this size, so that a slow client never needs more memory than that. */
 const PIECE_BYTES = 64 << 10;
 
-/** A piece of the output of an execution. */
+/** A piece of the output of an attempt. */
 export type FollowedPart = Pick<OutputEvent, 'part' | 'offset' | 'chunk' | 'closing' | 'times'>;
 
-/** The stored output of an execution that has ended. */
+/** The stored output of an attempt that has ended. */
 export interface StoredOutput {
   readonly output: Uint8Array;
   /** Number of bytes before this output that were not stored. */
@@ -149,7 +149,7 @@ export interface FollowOptions {
 }
 
 /**
- * Sends the output of an execution to a client while the execution runs. If the client is slow, up to
+ * Sends the output of an attempt to a client while the attempt runs. If the client is slow, up to
  * `limits.followerBytes` bytes wait for it in memory. Beyond that, the oldest bytes are dropped, and the client
  * receives a line that says how many.
  */
@@ -171,7 +171,7 @@ export class OutputFollower {
   #waitingBytes = 0;
   #endsWithNewline = true;
   #isPumping = false;
-  /** Sends the rest of the output. Null if the execution has not ended. */
+  /** Sends the rest of the output. Null if the attempt has not ended. */
   #ending: (() => void) | null = null;
 
   constructor(stream: AnswerStream, { from, isTimed, isInState = false }: FollowOptions) {
@@ -207,7 +207,7 @@ export class OutputFollower {
   }
 
   /**
-   * Called when the execution has ended. The part of the output that the client has not received yet is then read from
+   * Called when the attempt has ended. The part of the output that the client has not received yet is then read from
    * the store. `read` returns null if no output is stored.
    */
   ended(read: () => StoredOutput | null): void {
@@ -300,18 +300,18 @@ function placeIn(stored: StoredOutput, at: number): Place {
   return { offset: stored.droppedBytes + at - errorBytesOf(stored), marks };
 }
 
-type ReadStored = (job: JobName, id: ExecutionId) => StoredOutput | null;
+type ReadStored = (job: JobName, id: AttemptId) => StoredOutput | null;
 
-/** The clients that receive the output of executions while these are running. */
-export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
-  readonly #wanted: (id: ExecutionId, isWanted: boolean) => void;
+/** The clients that receive the output of attempts while these are running. */
+export class OutputFollowers extends AttemptWatchers<OutputFollower> {
+  readonly #wanted: (id: AttemptId, isWanted: boolean) => void;
   readonly #read: ReadStored;
 
   /**
-   * `wanted` is called with true each time a client begins to read the output of an execution, and with false when the
-   * last client of that execution has stopped.
+   * `wanted` is called with true each time a client begins to read the output of an attempt, and with false when the
+   * last client of that attempt has stopped.
    */
-  constructor(wanted: (id: ExecutionId, isWanted: boolean) => void, read: ReadStored) {
+  constructor(wanted: (id: AttemptId, isWanted: boolean) => void, read: ReadStored) {
     super();
     this.#wanted = wanted;
     this.#read = read;
@@ -324,7 +324,7 @@ export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
   /**
    * Adds a client. Returns a function that removes the client again. It does no harm to call that function repeatedly.
    */
-  begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void {
+  begin(job: JobName, id: AttemptId, options: FollowOptions, stream: AnswerStream): () => void {
     const remove = this.add(job, id, new OutputFollower(stream, options));
     // Called even if other clients already read this output, because only the response to a new subscription contains
     // the output so far.
@@ -332,17 +332,17 @@ export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
     return remove;
   }
 
-  arrived(id: ExecutionId, part: FollowedPart): void {
+  arrived(id: AttemptId, part: FollowedPart): void {
     for (const follower of this.watchersOf(id)) if (!follower.isInState) follower.arrived(part);
   }
 
-  /** Passes on the output so far of an execution that runs elsewhere. */
-  stored(id: ExecutionId, offset: number, chunk: Uint8Array): void {
+  /** Passes on the output so far of an attempt that runs elsewhere. */
+  stored(id: AttemptId, offset: number, chunk: Uint8Array): void {
     for (const follower of this.watchersOf(id))
       follower.arrived({ part: 'soFar', offset, chunk, closing: chunk.subarray(0, 0) });
   }
 
-  /** Called when the leader may have lost the subscriptions. Subscribes again to the output of each execution. */
+  /** Called when the leader may have lost the subscriptions. Subscribes again to the output of each attempt. */
   resubscribe(): void {
     for (const id of this.ids) {
       for (const follower of this.watchersOf(id)) follower.interrupted();
@@ -350,22 +350,22 @@ export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
     }
   }
 
-  protected override notify(follower: OutputFollower, job: JobName, id: ExecutionId): void {
+  protected override notify(follower: OutputFollower, job: JobName, id: AttemptId): void {
     follower.ended(() => this.#read(job, id));
   }
 
-  protected override unwatched(id: ExecutionId): void {
+  protected override unwatched(id: AttemptId): void {
     this.#wanted(id, false);
   }
 }
 
-/** The output of an execution, and its record. Null if it is running, or no longer stored. */
+/** The output of an attempt, and its record. Null if it is running, or no longer stored. */
 export function storedOutput(
   state: StateReads,
   job: JobName,
-  id: ExecutionId,
+  id: AttemptId,
   caller: Caller | null = null,
-): (StoredOutput & { readonly execution: ExecutionRecord }) | null {
+): (StoredOutput & { readonly execution: AttemptRecord }) | null {
   const execution = state.execution(job, id);
   if (execution === undefined || execution.state.result === 'running') return null;
   const { droppedBytes, finishedAtNs } = execution;

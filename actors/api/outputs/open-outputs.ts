@@ -1,10 +1,10 @@
 import { keepRecent } from '../../../src/common/caches.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import { type ExecutionId, executionId, type JobName, type WallMs } from '../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf, type JobName, type WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import type { Clock } from '../server/clock.ts';
 import { errorBytesOf, storedOutput } from './followers.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';
@@ -17,7 +17,7 @@ const limits = {
 } as const;
 
 /**
- * Minimum time between two requests to a node for the output of the same running execution. The time is longer if the
+ * Minimum time between two requests to a node for the output of the same running attempt. The time is longer if the
  * output is long.
  */
 const SNAPSHOT_PAUSE_MS = 250;
@@ -47,14 +47,14 @@ interface Opened {
   readonly readAtMs: WallMs;
 }
 
-/** Receives the lines of the output, or null if the execution is running and its node doesn't respond. */
+/** Receives the lines of the output, or null if the attempt is running and its node doesn't respond. */
 type Done = (lines: OutputLines | null) => void;
 
 /**
- * Returns the stored output, without the line in which Carillon gives the reason for a failure. Null if the execution
+ * Returns the stored output, without the line in which Carillon gives the reason for a failure. Null if the attempt
  * is running.
  */
-export function storedEnd(state: StateReads, job: JobName, id: ExecutionId): OutputEnd | null {
+export function storedEnd(state: StateReads, job: JobName, id: AttemptId): OutputEnd | null {
   const stored = storedOutput(state, job, id);
   if (stored === null) return null;
   const { droppedBytes, output, marks } = stored;
@@ -69,8 +69,8 @@ export function storedEnd(state: StateReads, job: JobName, id: ExecutionId): Out
 export class OpenOutputs {
   readonly #sources: Sources;
   /** The cached outputs. The most recently used one is last. */
-  readonly #opened = new Map<ExecutionId, Opened>();
-  readonly #waiting = new Map<ExecutionId, Done[]>();
+  readonly #opened = new Map<AttemptId, Opened>();
+  readonly #waiting = new Map<AttemptId, Done[]>();
   #cancelClosing = (): void => undefined;
 
   constructor(sources: Sources) {
@@ -79,12 +79,12 @@ export class OpenOutputs {
 
   /**
    * Passes the lines of an output to `done`. The lines that are already in memory are used if `isEnough` returns true
-   * for them, even if a running execution has written more in the meantime.
+   * for them, even if a running attempt has written more in the meantime.
    */
-  open(execution: ExecutionRecord, isEnough: (lines: OutputLines) => boolean, done: Done): void {
-    const id = executionId(execution.stamp, execution.node);
+  open(attempt: AttemptRecord, isEnough: (lines: OutputLines) => boolean, done: Done): void {
+    const id = attemptIdOf(attempt.stamp, attempt.node);
     const known = this.#opened.get(id);
-    const isStored = execution.state.result !== 'running';
+    const isStored = attempt.state.result !== 'running';
     if (known !== undefined && known.isStored === isStored && (isStored || isEnough(known.lines))) {
       this.#keep(id, known);
       done(known.lines);
@@ -96,23 +96,23 @@ export class OpenOutputs {
     const { nowMs, after } = this.#sources;
     const pauseMs = Math.max(SNAPSHOT_PAUSE_MS, (known?.lines.output.bytes.length ?? 0) / SNAPSHOT_BYTES_PER_MS);
     const waitMs = isStored || known === undefined ? 0 : known.readAtMs + pauseMs - nowMs();
-    if (waitMs <= 0) this.#read(execution, id);
-    else after(waitMs, () => this.#read(execution, id));
+    if (waitMs <= 0) this.#read(attempt, id);
+    else after(waitMs, () => this.#read(attempt, id));
   }
 
-  #read(execution: ExecutionRecord, id: ExecutionId): void {
+  #read(attempt: AttemptRecord, id: AttemptId): void {
     const { state, snapshots, after, nowMs } = this.#sources;
     const count = (output: OutputEnd, isStored: boolean): void =>
       runInSlices(OutputLines.read(output), after, (lines) => {
         this.#keep(id, { lines, isStored, readAtMs: nowMs() });
         this.#answer(id, lines);
       });
-    const stored = storedEnd(state, execution.job, id);
+    const stored = storedEnd(state, attempt.job, id);
     if (stored !== null) {
       count(stored, true);
       return;
     }
-    const current = state.execution(execution.job, id);
+    const current = state.execution(attempt.job, id);
     if (current?.state.type === 'awaited') {
       const { droppedBytes } = current;
       count(
@@ -133,13 +133,13 @@ export class OpenOutputs {
     });
   }
 
-  #answer(id: ExecutionId, lines: OutputLines | null): void {
+  #answer(id: AttemptId, lines: OutputLines | null): void {
     const waiting = this.#waiting.get(id) ?? [];
     this.#waiting.delete(id);
     for (const done of waiting) done(lines);
   }
 
-  #keep(id: ExecutionId, opened: Opened): void {
+  #keep(id: AttemptId, opened: Opened): void {
     keepRecent(this.#opened, id, opened, limits.openOutputs);
     this.#cancelClosing();
     this.#cancelClosing = this.#sources.after(limits.openOutputMs, () => this.#opened.clear());

@@ -3,7 +3,7 @@ import { findS3Account, outputUrl, unknownS3Account } from '../../../src/notific
 import type { sendToS3 } from '../../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../../src/notifications/settings.ts';
 
-/** An execution, and the settings of its job's processor `s3`. */
+/** An attempt, and the settings of its job's processor `s3`. */
 export interface StoredOutputQuery {
   readonly settings: StringMap;
   readonly job: string;

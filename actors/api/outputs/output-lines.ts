@@ -1,5 +1,5 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import { executionId, wallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, wallMs } from '../../../src/common/units.ts';
 import { count, flag, integer, type Schema, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import { isFailureLine } from '../../../src/state/outputs/failure-line.ts';
@@ -12,8 +12,8 @@ import {
   textPattern,
 } from '../../../src/state/outputs/output-lines.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { findExecution } from '../runs/executions.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
+import { findAttemptById } from '../runs/attempts.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
@@ -45,17 +45,17 @@ const getLines = route('GET /v1/jobs/:job/executions/:execution/lines', {
   answers: { 200: ['The lines.', linesSchema] },
   errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid'],
   handle({ path, query: { from, before, limit: lines } }, services: Reads) {
-    const execution = findExecution(services, path);
+    const attempt = findAttemptById(services, path);
     // `known` contains the lines that are already in memory. Its last line may be incomplete, so `known` is only
     // sufficient if the requested lines end before that line.
     const end = from === undefined ? before : from + lines;
     const isEnough = (known: OutputLines): boolean => end !== undefined && end < known.end;
-    return readLines(services, execution, isEnough, (output) => {
+    return readLines(services, attempt, isEnough, (output) => {
       const sizes = { ...pageSizes, lines };
       const page = from === undefined ? output.before(before ?? output.end, sizes) : output.from(from, sizes);
       const { droppedBytes, droppedLines, bytes } = output.output;
-      const processors = services.state.job(execution.job)?.processors ?? null;
-      const id = executionId(execution.stamp, execution.node);
+      const processors = services.state.job(attempt.job)?.processors ?? null;
+      const id = attemptIdOf(attempt.stamp, attempt.node);
       const longer = droppedBytes === 0 ? '' : describeLongerOutput(processors, id);
       return {
         first_line: output.first,
@@ -117,7 +117,7 @@ const findInOutput = route('GET /v1/jobs/:job/executions/:execution/matches', {
     const step = after ?? before ?? null;
     return readLines(
       services,
-      findExecution(services, path),
+      findAttemptById(services, path),
       () => step !== null,
       (output) =>
         ({ answer }) =>
@@ -134,17 +134,17 @@ type Reads = Pick<Services, 'state' | 'openOutputs'>;
 const readLines =
   <Body>(
     { openOutputs }: Reads,
-    execution: ExecutionRecord,
+    attempt: AttemptRecord,
     isEnough: (lines: OutputLines) => boolean,
     make: (lines: OutputLines) => Reply<Body>,
   ): Reply<Body> =>
   ({ reply }) =>
-    openOutputs.open(execution, isEnough, (lines) =>
+    openOutputs.open(attempt, isEnough, (lines) =>
       reply(() =>
         lines === null
           ? refuse(
               'output_not_stored',
-              `Node ${execution.node} has not sent the output of the running attempt yet: try again.`,
+              `Node ${attempt.node} has not sent the output of the running attempt yet: try again.`,
             )
           : make(lines),
       ),

@@ -1,6 +1,6 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
-  executionId,
+  attemptIdOf,
   type Instant,
   instantOfMs,
   instantOfNs,
@@ -17,7 +17,7 @@ import { belongsToJob } from '../../../src/state/jobs/instances/names.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
 import { type Caller, isListed } from '../access/authentication.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
-import { stateOf } from '../runs/execution-texts.ts';
+import { stateOf } from '../runs/attempt-texts.ts';
 import { runListLimits } from '../runs/limits.ts';
 import { timeOfNs } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -48,8 +48,8 @@ const parameters = {
   job: { ...text, description: 'Only this job.' },
   node: { ...text, description: 'Only attempts on this node.' },
   limit: {
-    ...integer(1, runListLimits.executionsPerPage),
-    default: runListLimits.executionsPerPage,
+    ...integer(1, runListLimits.attemptsPerPage),
+    default: runListLimits.attemptsPerPage,
     description: 'The search ends after this number of matching attempts.',
   },
 };
@@ -133,7 +133,7 @@ const outputsJson = (
   matches: found.map(({ execution, lines, line, text }) => ({
     job: execution.job,
     owner: ownerOf(execution.job),
-    execution: executionId(execution.stamp, execution.node),
+    execution: attemptIdOf(execution.stamp, execution.node),
     started_at: timeOfNs(execution.startedAtNs),
     state: stateOf(execution),
     lines,

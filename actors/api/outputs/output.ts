@@ -1,7 +1,7 @@
-import { type ExecutionId, executionId, type JobName } from '../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf, type JobName } from '../../../src/common/units.ts';
 import { count, flag } from '../../../src/encoding/json-schema.ts';
 import { damagedOutput } from '../../../src/state/outputs/compressed-outputs.ts';
-import { findExecution, storedExecution } from '../runs/executions.ts';
+import { attemptInPath, findAttemptById } from '../runs/attempts.ts';
 import { bytesAnswer, outputHead } from '../server/answers.ts';
 import { answered, textContent } from '../server/documentation.ts';
 import type { AnswerHead, Header } from '../server/http.ts';
@@ -19,9 +19,9 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   tag: 'executions',
   summary: 'Get the output of an attempt. With `follow`, new output is streamed while it runs.',
   access: 'viewer of the job',
-  // A follower applies scheduled runs with a delay, but the client may already know the execution from the leader.
+  // A follower applies scheduled runs with a delay, but the client may already know the attempt from the leader.
   needsLatestState: (_, query, { state, parameters: [job = '', execution = ''] }) =>
-    query.isOn('follow') && storedExecution(state, { job, execution }) === undefined,
+    query.isOn('follow') && attemptInPath(state, { job, execution }) === undefined,
   query: {
     follow: { ...flag, description: 'Stream the existing output and then new output, until the attempt ends.' },
     from: {
@@ -58,14 +58,14 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     const { state, outputs } = services;
     const { follow: isFollowed = false, times: isTimed = false, full: isFull = false, from } = query;
     if (isFull && (isFollowed || isTimed)) refuse('query_invalid', '`full` cannot be used with `follow` or `times`');
-    const execution = findExecution(services, path);
-    const { job, stamp, node, droppedBytes } = execution;
-    const isElsewhere = execution.state.type === 'awaited';
-    if (!isFollowed && execution.state.result === 'running' && (isTimed || isFull || !isElsewhere))
+    const attempt = findAttemptById(services, path);
+    const { job, stamp, node, droppedBytes } = attempt;
+    const isElsewhere = attempt.state.type === 'awaited';
+    if (!isFollowed && attempt.state.result === 'running' && (isTimed || isFull || !isElsewhere))
       refuse('output_not_stored');
-    const id = executionId(stamp, node);
+    const id = attemptIdOf(stamp, node);
     // The servers may know nothing of what a lost attempt has written, although its node has a file.
-    if (isFull && (droppedBytes > 0 || execution.state.result === 'lost')) {
+    if (isFull && (droppedBytes > 0 || attempt.state.result === 'lost')) {
       return ({ whenDone }) => {
         let isAborted = false;
         call.onAborted(() => {
@@ -83,12 +83,12 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
           if (stored === damagedOutput) refuse('output_damaged');
           return () => call.answer(bytesAnswer(stored.subarray(from)));
         });
-        findWholeOutput(services, execution, (found) =>
-          found.ok || droppedBytes > 0 ? send(found) : sendStored({ ok: true, value: state.output(execution) }),
+        findWholeOutput(services, attempt, (found) =>
+          found.ok || droppedBytes > 0 ? send(found) : sendStored({ ok: true, value: state.output(attempt) }),
         );
       };
     }
-    const stored = outputFor(state, caller, execution);
+    const stored = outputFor(state, caller, attempt);
     if (stored === damagedOutput) refuse('output_damaged');
     if (!isFollowed && !isTimed) {
       const { headers, ...answer } = bytesAnswer(isFull ? stored.subarray(from) : stored);
@@ -96,11 +96,11 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
       return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
     }
     const options = { from, isTimed };
-    if (execution.state.result !== 'running')
+    if (attempt.state.result !== 'running')
       return () =>
         new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id, caller));
     if (outputs.isFull) refuse('overloaded', 'Too many clients are following the output of jobs: try again later.');
-    // The execution may have ended already. This makes a follower apply its result now.
+    // The attempt may have ended already. This makes a follower apply its result now.
     services.whenConsistent(() => undefined);
     const isInState = isElsewhere || Boolean(state.job(job)?.executorConfig?.result_within);
     return () => {
@@ -112,18 +112,14 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
 
 const STATE_POLL_MS = 1_000;
 
-/** Passes on the output that pings add to an execution, until it has ended. Returns a function that stops this. */
-function followState(
-  services: Pick<Services, 'state' | 'outputs' | 'after'>,
-  job: JobName,
-  id: ExecutionId,
-): () => void {
+/** Passes on the output that pings add to an attempt, until it has ended. Returns a function that stops this. */
+function followState(services: Pick<Services, 'state' | 'outputs' | 'after'>, job: JobName, id: AttemptId): () => void {
   const { state, outputs, after } = services;
   let cancel = (): void => undefined;
   const poll = (): void => {
-    const execution = state.execution(job, id);
-    if (execution?.state.result !== 'running') return;
-    outputs.stored(id, execution.droppedBytes, state.output(execution));
+    const attempt = state.execution(job, id);
+    if (attempt?.state.result !== 'running') return;
+    outputs.stored(id, attempt.droppedBytes, state.output(attempt));
     cancel = after(STATE_POLL_MS, poll);
   };
   poll();

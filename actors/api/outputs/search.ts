@@ -1,10 +1,10 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
-import { type ExecutionRecord, type RunRef, startedRuns } from '../../../src/state/runs/records.ts';
+import { type AttemptRecord, type RunRef, startedRuns } from '../../../src/state/runs/records.ts';
 import { storedEnd } from './open-outputs.ts';
 
 export const limits = {
@@ -14,14 +14,14 @@ export const limits = {
 
 export interface OutputQuery {
   readonly pattern: LinePattern;
-  /** Only executions that were launched from `since` (inclusive) to `before` (exclusive) are searched. */
+  /** Only attempts that were launched from `since` (inclusive) to `before` (exclusive) are searched. */
   readonly since: Stamp;
   readonly before: Stamp;
-  /** Only executions of these jobs are searched. Null for all jobs. */
+  /** Only attempts of these jobs are searched. Null for all jobs. */
   readonly jobs: readonly JobName[] | null;
-  /** If set, only executions on this node are searched. */
+  /** If set, only attempts on this node are searched. */
   readonly node?: string | undefined;
-  /** The search ends after this number of matching outputs, but never between two executions of the same launch. */
+  /** The search ends after this number of matching outputs, but never between two attempts of the same launch. */
   readonly most: number;
   /** Whether the search has taken too long. The time is measured from the first output that was searched. */
   readonly isOver: () => boolean;
@@ -31,7 +31,7 @@ export interface OutputQuery {
 
 /** An output that contains the text. */
 interface FoundOutput {
-  readonly execution: ExecutionRecord;
+  readonly execution: AttemptRecord;
   /** Number of lines that match. */
   readonly lines: number;
   /** The number and the text of the first matching line. */
@@ -52,29 +52,29 @@ export interface FoundOutputs {
 }
 
 /**
- * Maximum number of executions to read, and of output bytes to search, in one slice. The slice then takes a few
+ * Maximum number of attempts to read, and of output bytes to search, in one slice. The slice then takes a few
  * milliseconds.
  */
-const EXECUTIONS_PER_SLICE = 50;
+const ATTEMPTS_PER_SLICE = 50;
 const BYTES_PER_SLICE = 64 << 10;
 
 /** Number of entries to read at a time from the timeline. */
 const ENTRIES_PER_PART = 1_000;
 
 /**
- * If more jobs than this are searched, their executions are found in the timeline. For a few jobs, most
- * entries of this index belong to others, so the executions of each job are read.
+ * If more jobs than this are searched, their attempts are found in the timeline. For a few jobs, most
+ * entries of this index belong to others, so the attempts of each job are read.
  */
 const FEW_JOBS = 1_000;
 
-/** Some of the executions to search, those of the latest launch first. */
+/** Some of the attempts to search, those of the latest launch first. */
 interface Part {
   readonly runs: readonly RunRef[];
   /** The earliest launch that was considered for this part. Null if there are no further parts. */
   readonly end: Stamp | null;
 }
 
-/** Yields the executions in parts. Before the first part, it yields null to end a slice. */
+/** Yields the attempts in parts. Before the first part, it yields null to end a slice. */
 function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Generator<Part | null, void> {
   if (jobs !== null && jobs.length <= FEW_JOBS) {
     const runs: RunRef[] = [];
@@ -100,39 +100,39 @@ function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Gene
   }
 }
 
-function* executionsIn(state: StateReads, runs: readonly RunRef[]): Generator<ExecutionRecord, void> {
+function* attemptsIn(state: StateReads, runs: readonly RunRef[]): Generator<AttemptRecord, void> {
   for (const run of runs) yield* state.run(run)?.executions.toReversed() ?? [];
 }
 
-/** Searches the outputs of many executions. */
+/** Searches the outputs of many attempts. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSliced<FoundOutputs> {
   const { pattern, most, isOver, isCancelled } = query;
   const found: FoundOutput[] = [];
   let searched = 0;
   let reached: Stamp | null = null;
-  let [executions, bytes] = [0, 0];
+  let [attempts, bytes] = [0, 0];
   for (const part of partsOf(state, query)) {
     if (isCancelled()) break;
-    for (const execution of executionsIn(state, part?.runs ?? [])) {
+    for (const attempt of attemptsIn(state, part?.runs ?? [])) {
       if (isCancelled()) return { found, searched, reached };
-      // The search can only be continued after the last execution of a launch.
-      if (execution.runStamp !== reached && reached !== null && (found.length >= most || isOver()))
+      // The search can only be continued after the last attempt of a launch.
+      if (attempt.runStamp !== reached && reached !== null && (found.length >= most || isOver()))
         return { found, searched, reached };
-      reached = execution.runStamp;
-      executions += 1;
-      if (executions >= EXECUTIONS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
+      reached = attempt.runStamp;
+      attempts += 1;
+      if (attempts >= ATTEMPTS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
         yield;
-        [executions, bytes] = [0, 0];
+        [attempts, bytes] = [0, 0];
       }
-      if (execution.state.result === 'running' || !hasOutput(execution)) continue;
-      if (query.node !== undefined && execution.node !== query.node) continue;
+      if (attempt.state.result === 'running' || !hasOutput(attempt)) continue;
+      if (query.node !== undefined && attempt.node !== query.node) continue;
       searched += 1;
-      bytes += execution.outputBytes;
-      const match = yield* searchOutput(state, execution, pattern);
+      bytes += attempt.outputBytes;
+      const match = yield* searchOutput(state, attempt, pattern);
       if (match !== null) found.push(match);
     }
-    // If all further executions of this part belong to other jobs, the search is continued with the last one of them.
+    // If all further attempts of this part belong to other jobs, the search is continued with the last one of them.
     const end = part?.end ?? null;
     if (end !== null && end !== reached && isOver()) return { found, searched, reached: stamp(end + 1n) };
     yield;
@@ -141,15 +141,15 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
 }
 
 /** The headers of an HTTP request and its response are shown as part of the output, so they are searched too. */
-const hasOutput = ({ outputBytes, measured }: ExecutionRecord): boolean =>
+const hasOutput = ({ outputBytes, measured }: AttemptRecord): boolean =>
   outputBytes > 0 || (measured?.exchange ?? '') !== '';
 
 function* searchOutput(
   state: StateReads,
-  execution: ExecutionRecord,
+  execution: AttemptRecord,
   pattern: LinePattern,
 ): TimeSliced<FoundOutput | null> {
-  const output = storedEnd(state, execution.job, executionId(execution.stamp, execution.node));
+  const output = storedEnd(state, execution.job, attemptIdOf(execution.stamp, execution.node));
   if (output === null) return null;
   const lines = yield* OutputLines.read(output);
   const matching = new Set<number>();

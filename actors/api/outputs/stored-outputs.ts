@@ -1,6 +1,6 @@
 import { jobName } from '../../../src/common/units.ts';
 import { objectOf, text } from '../../../src/encoding/json-schema.ts';
-import { storedExecution } from '../runs/executions.ts';
+import { attemptInPath } from '../runs/attempts.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -28,9 +28,9 @@ export const storedOutputRoutes = [
     handle({ path }, { state, findStoredOutput }: Pick<Services, 'state' | 'findStoredOutput'>) {
       const job = state.job(jobName(path.job)) ?? refuse('job_not_found');
       const settings = job.processors?.s3 ?? refuse(notStored, 'The job does not have the processor s3');
-      // The storage may have the outputs of executions that Carillon no longer has. If the job was renamed, its earlier
+      // The storage may have the outputs of attempts that Carillon no longer has. If the job was renamed, its earlier
       // outputs are still stored under the former name.
-      const { startedAs = job.name } = storedExecution(state, path) ?? {};
+      const { startedAs = job.name } = attemptInPath(state, path) ?? {};
       return ({ reply }) =>
         findStoredOutput({ settings, job: startedAs, execution: path.execution }, (found) =>
           reply(() => ('problem' in found ? refuse(notStored, found.problem) : found)),

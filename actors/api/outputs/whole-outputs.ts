@@ -1,13 +1,13 @@
-import { type ExecutionId, executionId } from '../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf } from '../../../src/common/units.ts';
 import { count, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import type { KeptOutput, OutputPiece } from '../../../src/state/outputs/whole-outputs.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import type { OutputsKept } from '../protocol.ts';
-import { findExecution, storedExecution } from '../runs/executions.ts';
+import { attemptInPath, findAttemptById } from '../runs/attempts.ts';
 import type { AnswerStream } from '../server/http.ts';
 import { type Done, failure } from '../server/outcomes.ts';
 import { refuse } from '../server/refusals.ts';
@@ -32,10 +32,10 @@ export type OutputFile = Omit<OutputPiece, 'bytes'>;
 /** Asks the node of an attempt for the size of its whole output. */
 export function findWholeOutput(
   { requests }: Pick<Services, 'requests'>,
-  { stamp, node }: ExecutionRecord,
+  { stamp, node }: AttemptRecord,
   done: Done<OutputFile>,
 ): void {
-  requests.readOutput({ id: executionId(stamp, node), offset: 0, maxBytes: 0 }, SIZE_TIMEOUT_MS, (read) => {
+  requests.readOutput({ id: attemptIdOf(stamp, node), offset: 0, maxBytes: 0 }, SIZE_TIMEOUT_MS, (read) => {
     const away = `Only the node ${node} can have the whole output, but it is offline or was removed, doesn't respond, or runs an older release`;
     const gone = `The node ${node} doesn't have the whole output. It may have exceeded --whole-output-mib, --whole-output-days or the free disk space`;
     if (!read.ok) done(failure('output_node_away', away));
@@ -50,7 +50,7 @@ export function findWholeOutput(
  */
 export function sendWholeOutput(
   { requests, running, nowMs }: Pick<Services, 'requests' | 'running' | 'nowMs'>,
-  { id, from, totalBytes }: { readonly id: ExecutionId; readonly from: number; readonly totalBytes: number },
+  { id, from, totalBytes }: { readonly id: AttemptId; readonly from: number; readonly totalBytes: number },
   stream: AnswerStream,
 ): () => void {
   let isOver = false;
@@ -89,10 +89,10 @@ const nextPieceBytes = (bytes: number, tookMs: number): number =>
   tookMs < FAST_PIECE_MS ? Math.min(bytes * 2, outputLimits.outputPieceBytes) : Math.max(bytes / 2, MIN_PIECE_BYTES);
 
 /** Returns the files of a node that no request can reach any more. The state must be up to date. */
-export function findUnneededOutputs(state: StateReads, { node, outputs }: OutputsKept): readonly ExecutionId[] {
+export function findUnneededOutputs(state: StateReads, { node, outputs }: OutputsKept): readonly AttemptId[] {
   const isNeeded = ({ id: execution, job }: KeptOutput): boolean => {
     const record = isJobOrInstanceName(job)
-      ? storedExecution(state, { job: currentName(state, job), execution })
+      ? attemptInPath(state, { job: currentName(state, job), execution })
       : undefined;
     if (record?.node !== node) return false;
     // The result may still be on its way. If a processor has replaced the output with a note, no bytes count as dropped.
@@ -101,7 +101,7 @@ export function findUnneededOutputs(state: StateReads, { node, outputs }: Output
   return outputs.slice(0, outputLimits.checkedOutputs).flatMap((output) => (isNeeded(output) ? [] : [output.id]));
 }
 
-function describeFile({ node }: ExecutionRecord, { totalBytes, isPartial }: OutputFile) {
+function describeFile({ node }: AttemptRecord, { totalBytes, isPartial }: OutputFile) {
   if (isPartial !== true) return { bytes: totalBytes };
   const problem = `The output exceeded its share of --whole-output-mib or of the free disk space, so the node ${node} only has the first ${totalBytes.toLocaleString('en')} bytes`;
   return { problem, partial_bytes: totalBytes };
@@ -127,12 +127,12 @@ export const wholeOutputRoute = route('GET /v1/jobs/:job/executions/:execution/w
   },
   errors: ['job_not_found', 'execution_not_found', 'output_not_stored'],
   handle({ path }, services: Pick<Services, 'state' | 'requests'>) {
-    const execution = findExecution(services, path);
-    if (execution.state.result === 'running') refuse('output_not_stored');
-    if (execution.droppedBytes === 0) return { bytes: services.state.output(execution).length };
+    const attempt = findAttemptById(services, path);
+    if (attempt.state.result === 'running') refuse('output_not_stored');
+    if (attempt.droppedBytes === 0) return { bytes: services.state.output(attempt).length };
     return ({ answer }) =>
-      findWholeOutput(services, execution, (found) =>
-        answer(found.ok ? describeFile(execution, found.value) : { problem: found.failure.message }),
+      findWholeOutput(services, attempt, (found) =>
+        answer(found.ok ? describeFile(attempt, found.value) : { problem: found.failure.message }),
       );
   },
 });

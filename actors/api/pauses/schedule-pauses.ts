@@ -130,7 +130,7 @@ function* readOwedJobs(
 function countUnstoppable(state: StateReads, { selector }: SchedulePause) {
   let handedOver = 0;
   const begunRuns = new Map<JobName, Set<Stamp>>();
-  state.eachOpenExecution(({ job: name, runStamp }) => {
+  state.eachOpenAttempt(({ job: name, runStamp }) => {
     const job = state.job(name);
     if (job === undefined || !selectsJob(selector, job)) return true;
     handedOver += 1;

@@ -26,7 +26,7 @@ import {
 } from '../settings/entry-versions.ts';
 
 const limits = {
-  /** Largest size of a pool. No cluster runs this many executions concurrently. */
+  /** Largest size of a pool. No cluster runs this many attempts concurrently. */
   maxPoolSize: 1_000_000,
   /** Maximum number of pools in a list, sorted by name. */
   listedPools: 10_000,

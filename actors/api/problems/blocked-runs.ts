@@ -10,10 +10,10 @@ export const limits = {
 
 /** A job is blocked if it was skipped at least this many times in a row because of an earlier run. */
 const BLOCKED_TIMES = 3;
-/** Number of executions that are searched for a success. */
+/** Number of attempts that are searched for a success. */
 const EXAMINED_RUNS = 20;
 
-type Reads = Pick<StateReads, 'recentNotes' | 'latestExecutions' | 'notes'>;
+type Reads = Pick<StateReads, 'recentNotes' | 'lastAttemptsOfJob' | 'notes'>;
 
 /** Returns the latest runs of jobs that an earlier run prevents from starting. */
 export function findBlockedRuns(state: Reads, nowMs: WallMs): readonly RunNote[] {
@@ -38,7 +38,7 @@ export function findBlockedRuns(state: Reads, nowMs: WallMs): readonly RunNote[]
  * duration of the job is known, and the run is still active, this run is reported as slow instead.
  */
 function isBlockedByRun(state: Reads, name: JobName): boolean {
-  const latest = state.latestExecutions(name, EXAMINED_RUNS);
+  const latest = state.lastAttemptsOfJob(name, EXAMINED_RUNS);
   const has = (wanted: string): boolean => latest.some(({ state }) => state.result === wanted);
   if (has('running') && has('success')) return false;
   const startedMs = latest[0]?.scheduledAtMs ?? 0;

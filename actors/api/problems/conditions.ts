@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
-  executionId,
+  attemptIdOf,
   type JobName,
   jobName,
   type NodeName,
@@ -26,7 +26,7 @@ import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progres
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { hasExpired } from '../../../src/state/runs/timing/period.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
@@ -34,7 +34,7 @@ import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { usualDurations } from '../runs/attempt-texts.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { Clock } from '../server/clock.ts';
 import { findBlockedRuns } from './blocked-runs.ts';
@@ -202,12 +202,12 @@ class ConditionSearch {
     this.#add(job, cause, { state, explanation, node, ...(sinceMs === null ? {} : { sinceMs }) });
   }
 
-  /** Adds jobs that can't run again before their node reports, or an operator stops their execution. */
-  addKeptSlots(executions: readonly ExecutionRecord[]): void {
-    for (const { job: name, stamp, node, keepsSlot, progress, startedAtNs } of executions) {
+  /** Adds jobs that can't run again before their node reports, or an operator stops their attempt. */
+  addKeptSlots(attempts: readonly AttemptRecord[]): void {
+    for (const { job: name, stamp, node, keepsSlot, progress, startedAtNs } of attempts) {
       const job = keepsSlot === true && progress?.waitingFor ? this.#services.state.job(name) : undefined;
       if (job === undefined || progress === undefined) continue;
-      const execution = executionId(stamp, node);
+      const execution = attemptIdOf(stamp, node);
       const explanation = `${progress.waitingFor}: carillon stop ${name}`;
       this.#add(job, causeOf('node_down', { node }), {
         state: 'slow',
@@ -230,10 +230,10 @@ class ConditionSearch {
   }
 
   /** Adds jobs whose current run takes much longer than usual. Only the longest runs are examined. */
-  addSlow(executions: readonly ExecutionRecord[], failing: ReadonlySet<JobName>): void {
+  addSlow(attempts: readonly AttemptRecord[], failing: ReadonlySet<JobName>): void {
     const { state, nowMs } = this.#services;
     const usualMs = usualDurations(state);
-    for (const attempt of executions.slice(-problemLimits.listedProblems).toReversed()) {
+    for (const attempt of attempts.slice(-problemLimits.listedProblems).toReversed()) {
       const { job: name, stamp, node } = attempt;
       const sinceMs = workingSinceMs(attempt, nowMs());
       const ranMs = nowMs() - sinceMs;
@@ -244,7 +244,7 @@ class ConditionSearch {
         state: 'slow',
         sinceMs,
         node,
-        execution: executionId(stamp, node),
+        execution: attemptIdOf(stamp, node),
       });
     }
   }

@@ -17,7 +17,7 @@ export const limits = {
   diskMeasurementMs: 600_000,
 } as const;
 
-const SAMPLED_EXECUTIONS = 3;
+const SAMPLED_ATTEMPTS = 3;
 const NAMED_JOBS = 3;
 const JOBS_PER_SLICE = 25;
 
@@ -83,15 +83,15 @@ export function* measureOutputs(state: StateReads): TimeSliced<Outputs> {
   let jobs = 0;
   let largest: readonly JobSize[] = [];
   for (let slice = state.allJobsAfter('', JOBS_PER_SLICE); slice.length > 0; ) {
-    for (const { name: job, executionsKept, retention } of slice) {
-      const sample = executionsKept === 0 ? [] : state.latestExecutions(job, SAMPLED_EXECUTIONS);
+    for (const { name: job, attemptsKept, retention } of slice) {
+      const sample = attemptsKept === 0 ? [] : state.lastAttemptsOfJob(job, SAMPLED_ATTEMPTS);
       const ended = sample.filter(({ state }) => state.result !== 'running');
       const eachBytes = ended.reduce((sum, one) => sum + (one.compressedBytes ?? one.outputBytes) / ended.length, 0);
       if (eachBytes === 0) continue;
       jobs += 1;
-      bytes += eachBytes * executionsKept;
-      growthBytes += eachBytes * Math.max(0, (retention?.count ?? runLimits.executionsPerJob) - executionsKept);
-      largest = [...largest, { job, bytes: eachBytes * executionsKept }]
+      bytes += eachBytes * attemptsKept;
+      growthBytes += eachBytes * Math.max(0, (retention?.count ?? runLimits.attemptsPerJob) - attemptsKept);
+      largest = [...largest, { job, bytes: eachBytes * attemptsKept }]
         .sort((a, b) => b.bytes - a.bytes)
         .slice(0, NAMED_JOBS);
     }

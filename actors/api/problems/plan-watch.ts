@@ -2,6 +2,7 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { includesPlans } from '../../../src/state/problems/not-done-work.ts';
 import {
   countOwnUndone,
   currentStreak,
@@ -9,10 +10,9 @@ import {
   mayHavePlanProblem,
 } from '../../../src/state/problems/plan-problems.ts';
 import type { PlanFinding, PlanFlow } from '../../../src/state/problems/records.ts';
-import { includesPlans } from '../../../src/state/problems/unrepeated-work.ts';
+import { undoneTotalsOf } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { type PlanBacklog, readPlanBacklogs } from '../../../src/state/runs/planned/plan-backlogs.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
-import { undoneTotalsOf } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { Services } from '../server/services.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
@@ -50,7 +50,7 @@ export class PlanWatch {
   #examine(state: StateReads, job: JobRecord, before: PlanFlow, nowMs: WallMs): PlanFinding {
     const { waiting = 0, dueSinceMs = null } = this.#backlogs.get(job.name) ?? {};
     const about = { job: job.name, waiting };
-    const isActive = waiting + job.executionsRunning > 0;
+    const isActive = waiting + job.attemptsRunning > 0;
     const failures = isActive ? state.get('planFailures', state.get('jobIds', job.name) ?? '') : undefined;
     const streak = failures && currentStreak(failures, job);
     // A streak that has ended long ago says nothing about a run that has just become due.

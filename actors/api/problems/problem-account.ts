@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
+import { type AttemptId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import { explainError, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
@@ -7,6 +7,7 @@ import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { SEARCHED_BYTES } from '../../../src/state/outputs/failure-line.ts';
 import { jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { includesPlans, notDoneInProblem, partsOfAffected } from '../../../src/state/problems/not-done-work.ts';
 import {
   findProblem,
   lastFailureOf,
@@ -18,11 +19,10 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
-import { includesPlans, partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { firstUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
-import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
+import { notDoneParts } from '../../../src/state/runs/not-done/long-lists.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
+import { firstUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
+import { UnreadPlans } from '../../../src/state/runs/not-done/unread-plans.ts';
 import type { VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -31,7 +31,7 @@ import { actionsOnJob } from '../jobs/job-actions.ts';
 import { nodeErrorsJson } from '../jobs/nodes/read-nodes.ts';
 import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { storedEnd } from '../outputs/open-outputs.ts';
-import { endsOfList, JobTally, unrepeatedJson } from '../reruns/not-repeated.ts';
+import { endsOfList, JobTally, notDoneJson } from '../reruns/not-done.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
@@ -161,7 +161,7 @@ function latestLog(state: StateReads, jobs: readonly OwnedJob[]): ValueOf<typeof
   if (latest === undefined) return null;
   const { run, line, context } = latest.failure;
   // The context precedes the line if that is the last one, which only the output shows.
-  const output = storedEnd(state, latest.job, run.execution as ExecutionId)?.bytes ?? new Uint8Array();
+  const output = storedEnd(state, latest.job, run.execution as AttemptId)?.bytes ?? new Uint8Array();
   const lastLine =
     toPlainText(Buffer.from(output.subarray(-SEARCHED_BYTES)).toString())
       .trim()
@@ -181,17 +181,17 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
     .map(({ atMs, dueMs, execution }) => ({
       atMs,
       by: '',
-      text: `The run of ${times.at(dueMs)} was lost${execution.endsWith('-') ? '' : ` on ${nodeOf(execution as ExecutionId)}`}`,
+      text: `The run of ${times.at(dueMs)} was lost${execution.endsWith('-') ? '' : ` on ${nodeOf(execution as AttemptId)}`}`,
       job: affected.job,
       execution,
     }));
 }
 
 /** Counts the runs of a problem that are not done, and returns the first of them. */
-function* readUnrepeated(sources: JobSources, problem: Problem, jobs: readonly OwnedJob[]) {
+function* readNotDone(sources: JobSources, problem: Problem, jobs: readonly OwnedJob[]) {
   const { state } = sources;
   const byName = new Map(jobs.map((one) => [one.job, one]));
-  const unrepeated: UnrepeatedRun[] = [];
+  const notDone: NotDoneRun[] = [];
   const tallies = new Map<JobName, JobTally>();
   let parts = 0;
   const unread = new UnreadPlans((totals) => {
@@ -203,23 +203,23 @@ function* readUnrepeated(sources: JobSources, problem: Problem, jobs: readonly O
   const sample = includesPlans(problem) ? unread.sample : () => [];
   // For a problem with many jobs, reading the runs of all jobs in one go is faster.
   const hasManyJobs = jobs.length > RECORDS_PER_SLICE;
-  for (const part of hasManyJobs ? unrepeatedParts(state, undefined, sample) : partsOfAffected(state, jobs, sample)) {
+  for (const part of hasManyJobs ? notDoneParts(state, undefined, sample) : partsOfAffected(state, jobs, sample)) {
     parts += 1;
     if (parts % RECORDS_PER_SLICE === 0) yield;
     const affected = part[0] && (byName.get(part[0].job) ?? byName.get(jobOfInstance(part[0].job)));
     if (affected === undefined) continue;
-    const runs = unrepeatedInProblem(problem, affected, part);
+    const runs = notDoneInProblem(problem, affected, part);
     const [first] = runs;
     if (first === undefined) continue;
     const tally = tallies.get(first.job) ?? new JobTally(state, first);
     tallies.set(first.job, tally);
     tally.add(runs, runs);
     tally.addUnread(unread.takeFor(runs));
-    unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
+    notDone.push(...runs.slice(0, limits.entriesOfProblem - notDone.length));
   }
   const undone = new Map<JobName, UndoneJob>();
   for (const tally of tallies.values()) addTally(sources, undone, tally, 0);
-  return { unrepeated, work: [...undone.values()] };
+  return { notDone, work: [...undone.values()] };
 }
 
 function* readNodeErrors(sources: VerdictSources, caller: Caller | null, jobs: readonly OwnedJob[]) {
@@ -284,7 +284,7 @@ function* readAccount(
     });
     yield;
   }
-  const { unrepeated, work } = yield* readUnrepeated(sources, problem, jobs);
+  const { notDone, work } = yield* readNotDone(sources, problem, jobs);
   const counts = { total: countRuns(work), jobs: work.length };
   const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, situation.caller, open) : [];
@@ -298,7 +298,7 @@ function* readAccount(
     cause,
     solution: solve(situation, { cause: cause ?? undefined, affected: open, work, blockedRuns: 0 }),
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
-    not_repeated: { ...counts, runs: unrepeated.map((run) => unrepeatedJson(sources, situation.caller, run)) },
+    not_repeated: { ...counts, runs: notDone.map((run) => notDoneJson(sources, situation.caller, run)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),
     node_errors: nodeErrors.length === 0 ? undefined : nodeErrors,
     jobs: shown,

@@ -17,8 +17,8 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { runTroubles } from '../../../src/state/problems/records.ts';
 import { nodeErrorsSchema } from '../jobs/nodes/node-groups.ts';
 import { notifiedSchema } from '../notifications/notified-recipients.ts';
-import { unrepeatedSchema } from '../reruns/not-repeated.ts';
-import { endingSchema } from '../runs/execution-texts.ts';
+import { notDoneSchema } from '../reruns/not-done.ts';
+import { endingSchema } from '../runs/attempt-texts.ts';
 import { perhapsExplained } from '../runs/launch-schemas.ts';
 import { problemListLimits } from './limits.ts';
 
@@ -264,7 +264,7 @@ export const accountSchema = named(
       description: 'Number of runs that belong to the problem. `failed` includes those that were lost or interrupted.',
     },
     not_repeated: {
-      ...objectOf({ total: count, jobs: count, runs: listOf(unrepeatedSchema) }),
+      ...objectOf({ total: count, jobs: count, runs: listOf(notDoneSchema) }),
       description:
         'The runs whose work is still missing, also after the end of the problem: their number, the number of their jobs, and some of them. To repeat them, pass `problem` to `POST /v1/reruns/plan`.',
     },

@@ -16,16 +16,16 @@ import type {
 } from '../../../src/state/problems/records.ts';
 import { troubleOfFailure } from '../../../src/state/problems/run-troubles.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { findUndonePlan, lastUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { isAnyKeyRepeated } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Run } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
-import { findUndonePlan, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { isRemovedNode } from '../nodes/member-views.ts';
 import type { Activity } from '../runs/activity.ts';
-import { endingJson, usualDurations } from '../runs/execution-texts.ts';
+import { endingJson, usualDurations } from '../runs/attempt-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
 import { timeOf, timeOfNs, timeOrNull } from '../server/answers.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
@@ -72,8 +72,8 @@ export function withUndoneKey<Job extends AffectedJob>(state: StateReads, affect
   const [undone] = lastUndonePlans(state, job, 1);
   const run = undone?.runStamp === undefined ? undefined : state.get('runs', keyOfRun(job, undone.runStamp));
   const reads = {
-    output: (one: ExecutionRecord) => state.output(one),
-    executionsOf: (one: Run) => state.executionsOfRun(one),
+    output: (one: AttemptRecord) => state.output(one),
+    attemptsOfRun: (one: Run) => state.attemptsByRun(one),
   };
   return { ...affected, latest: run === undefined ? null : troubleOfFailure(reads, run).evidence };
 }

@@ -1,6 +1,6 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
-  executionId,
+  attemptIdOf,
   type JobName,
   type NodeName,
   nodeName,
@@ -31,7 +31,7 @@ import type {
   ProblemCause,
   ReportFinding,
 } from '../../../src/state/problems/records.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
@@ -41,7 +41,7 @@ import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { nodeContextOf } from '../nodes/lost-nodes.ts';
 import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { findGoneHosts } from '../nodes/short-lived-hosts.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { usualDurations } from '../runs/attempt-texts.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
@@ -284,11 +284,11 @@ export class ProblemWatch {
   }
 
   /** A run that hangs never fails, so people who only want to hear of failures would never hear of it. */
-  #raiseHangs(executions: readonly ExecutionRecord[], nowMs: WallMs): void {
+  #raiseHangs(attempts: readonly AttemptRecord[], nowMs: WallMs): void {
     const { state, writes } = this.#sources;
     const usualMs = usualDurations(state);
     // The list has the latest attempts first, so the oldest one of each job remains.
-    const long = executions.filter(({ startedAtNs }) => nowMs - wallMsOf(startedAtNs) >= limits.hangMs);
+    const long = attempts.filter(({ startedAtNs }) => nowMs - wallMsOf(startedAtNs) >= limits.hangMs);
     const alarms = [...new Map(long.map((one) => [one.job, one]))].flatMap(([job, { stamp, node, startedAtNs }]) => {
       const stored = raisedAlarms(state, job).some(({ isUnasked }) => isUnasked) ? undefined : state.job(job);
       if (stored === undefined || stored.notify?.slowAfter != null) return [];
@@ -300,7 +300,7 @@ export class ProblemWatch {
         sinceMs,
         raisedMs: wallMs(Math.trunc(nowMs)),
         limit: formatDuration(limitMs),
-        execution: executionId(stamp, node),
+        execution: attemptIdOf(stamp, node),
       };
       return [{ job, alarm: { event: 'slow', explanation: '', isUnasked: true, ...raised } as const }];
     });

@@ -1,5 +1,5 @@
 import type { JobName, NodeName } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import type { ClusterMember, ClusterView } from '../nodes/cluster-view.ts';
 
 const NAMED_JOBS = 5;
@@ -13,7 +13,7 @@ export const isStopping = (cluster: Pick<ClusterView, 'members'>, server: NodeNa
 /** Describes the servers that shut down, and the jobs that they wait for. `isVisible`: whether a job may be named. */
 export const stoppingServers = (
   members: readonly ClusterMember[],
-  running: readonly ExecutionRecord[],
+  running: readonly AttemptRecord[],
   isVisible: (job: JobName) => boolean,
 ): readonly { readonly node: NodeName; readonly text: string }[] =>
   members.filter(isStoppingServer).map(({ name: node }) => {

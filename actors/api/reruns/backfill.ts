@@ -35,10 +35,10 @@ import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
+import { notDoneRuns, shortLists } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
-import { shortLists, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
@@ -142,7 +142,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
         running: backfill.running,
         finished: backfill.finished,
         cancelled: backfill.cancelled,
-        waits_until: job.executionsRunning === 0 ? opensAt : undefined,
+        waits_until: job.attemptsRunning === 0 ? opensAt : undefined,
         stopping: backfill.isStopping,
       },
     };
@@ -234,7 +234,7 @@ function rangeIn(
 function missedTimes({ state, rules }: Reads, job: JobRecord, period: Range): readonly WallMs[] {
   const request = { ...period, causes: ['missed'], selector: everyJob, skipsRecovered: false } as const;
   const sources = { state, rules, openWorkOf: openWorkIn(state), onUnknownTimes: () => undefined };
-  const all = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name, shortLists(state, job.name));
+  const all = job.notDone === null ? [] : notDoneRuns(state, job.name, shortLists(state, job.name));
   const listed = all.filter(({ atMs }) => period.fromMs <= atMs && atMs <= period.toMs);
   const runs = runToCompletion(findPastRuns(sources, job, request, listed));
   return runs.map(({ scheduledAtMs }) => scheduledAtMs);
@@ -389,7 +389,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
   },
 });
 
-/** Running executions continue, but no further runs are started. */
+/** Running attempts continue, but no further runs are started. */
 const stopBackfill = route('DELETE /v1/jobs/:job/backfill', {
   id: 'stopBackfill',
   summary: 'Cancel a backfill. Its running attempts continue.',

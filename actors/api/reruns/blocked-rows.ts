@@ -2,24 +2,24 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { limits } from '../../../src/state/problems/blocked-jobs.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findRecord } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findRecord } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 
 const JOBS_PER_SLICE = 20;
 
 /** A job whose listed runs are all blocked. */
 interface BlockedRow {
-  readonly oldest: UnrepeatedRun;
+  readonly oldest: NotDoneRun;
   readonly parents: readonly JobName[];
 }
 
 type Reads = Pick<StateReads, 'get' | 'scan'>;
 
 /** False if somebody has dismissed the parent's run that blocks this one. Repeating its other runs wouldn't start this run. */
-export const awaitsListedWork = (state: Reads, { blockedBy = [] }: UnrepeatedRun): boolean =>
+export const awaitsListedWork = (state: Reads, { blockedBy = [] }: NotDoneRun): boolean =>
   blockedBy.every(({ job: name, work }) => {
-    const unrepeated = state.get('progress', name)?.unrepeated ?? null;
-    return findRecord(state, { name, unrepeated }, work) !== undefined;
+    const notDone = state.get('progress', name)?.notDone ?? null;
+    return findRecord(state, { name, notDone }, work) !== undefined;
   });
 
 /** In a list with one row for each job, moves the jobs that only wait for other listed jobs into the rows of those. */
@@ -32,7 +32,7 @@ export class BlockedRows {
   }
 
   /** Calls `keep` for each job that needs its own row, and returns the number of the others. */
-  *fold(state: Reads, listed: ReadonlyMap<JobName, unknown>, keep: (run: UnrepeatedRun) => void): TimeSliced<number> {
+  *fold(state: Reads, listed: ReadonlyMap<JobName, unknown>, keep: (run: NotDoneRun) => void): TimeSliced<number> {
     let folded = 0;
     for (const [at, { oldest, parents }] of this.#rows.entries()) {
       if (at % JOBS_PER_SLICE === 0) yield;

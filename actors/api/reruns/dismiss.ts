@@ -15,18 +15,18 @@ import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
+import { notDoneParts } from '../../../src/state/runs/not-done/long-lists.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
+import { findUndonePlan, isPlannedWork } from '../../../src/state/runs/not-done/undone-plans.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findUndonePlan, isPlannedWork } from '../../../src/state/runs/unrepeated/undone-plans.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { earlierFlag, selectUnrepeated, unrepeatedJson, unrepeatedSchema } from './not-repeated.ts';
+import { earlierFlag, notDoneJson, notDoneSchema, selectNotDone } from './not-done.ts';
 import { proposeInOrder } from './reruns.ts';
 
 /** Number of runs that one command dismisses, so that it takes only some milliseconds. */
@@ -76,7 +76,7 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
           description: 'Jobs with runs that were blocked by these, and stay listed.',
         }),
         blocked: optional({
-          ...objectOf({ total: count, runs: listOf(unrepeatedSchema) }),
+          ...objectOf({ total: count, runs: listOf(notDoneSchema) }),
           description: `The runs that these block, also with \`with_blocked\`. At most ${LISTED_BLOCKED_RUNS} are listed.`,
         }),
       }),
@@ -87,7 +87,7 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
     const { state, after, nowMs, writes } = services;
     const { problem, earlier, expected } = body;
     const prefixes = prefixesFor(caller ?? local, 'operator');
-    const selected = selectUnrepeated(state, {
+    const selected = selectNotDone(state, {
       prefixes,
       selector: selectorOf(body),
       problem,
@@ -141,7 +141,7 @@ function selectorOf({ runs, selector, problem, earlier }: Wish) {
 const isIdentified = ({ job, scheduled_at: atMs, id = '' }: ChosenRun): boolean =>
   id !== '' || (job !== undefined && atMs !== undefined);
 
-const matches = (chosen: ChosenRun, { job, atMs, purpose: { id } }: UnrepeatedRun): boolean =>
+const matches = (chosen: ChosenRun, { job, atMs, purpose: { id } }: NotDoneRun): boolean =>
   (chosen.job ?? job) === job && (chosen.scheduled_at ?? atMs) === atMs && (chosen.id ?? id) === id;
 
 /** Looks up the chosen ones among the planned runs of a job. Undefined if its list has to be searched for one of them. */
@@ -149,8 +149,8 @@ function findChosenPlans(
   state: Services['state'],
   job: JobName,
   chosen: readonly ChosenRun[],
-): readonly UnrepeatedRun[] | undefined {
-  const found = new Map<string, UnrepeatedRun>();
+): readonly NotDoneRun[] | undefined {
+  const found = new Map<string, NotDoneRun>();
   for (const { scheduled_at: forMs, id } of chosen.filter((one) => (one.job ?? job) === job)) {
     if (forMs === undefined || id === undefined) return undefined;
     if (!isPlannedWork({ id })) continue;
@@ -170,10 +170,10 @@ function rejectSharedIds(chosen: readonly ChosenRun[], items: readonly DismissIt
 }
 
 function* itemsOf(
-  selected: Iterable<readonly UnrepeatedRun[]>,
+  selected: Iterable<readonly NotDoneRun[]>,
   { runs: chosen, problem, earlier }: Wish,
 ): TimeSliced<readonly DismissItem[]> {
-  const isChosen = (run: UnrepeatedRun): boolean => chosen?.some((one) => matches(one, run)) ?? true;
+  const isChosen = (run: NotDoneRun): boolean => chosen?.some((one) => matches(one, run)) ?? true;
   // The runs that are only counted are older than all listed ones.
   const includesCounted = (chosen ?? problem) === undefined && earlier !== false;
   const items: DismissItem[] = [];
@@ -186,7 +186,7 @@ function* itemsOf(
   return items;
 }
 
-function* itemsOfJob(runs: readonly UnrepeatedRun[], includesCounted: boolean): Generator<DismissItem> {
+function* itemsOfJob(runs: readonly NotDoneRun[], includesCounted: boolean): Generator<DismissItem> {
   for (let at = 0; at < runs.length; at += RUNS_PER_COMMAND) {
     const part = runs.slice(at, at + RUNS_PER_COMMAND);
     const works = part.map(({ purpose: { forMs, id } }) => ({ forMs, id }));
@@ -205,12 +205,12 @@ function* blockedItemsOf(
     for (const work of works) known.add(keyOf(job, work));
     if ((at + 1) % JOBS_PER_SLICE === 0) yield;
   }
-  const isFurther = ({ job, purpose, blockedBy = [] }: UnrepeatedRun): boolean =>
+  const isFurther = ({ job, purpose, blockedBy = [] }: NotDoneRun): boolean =>
     !known.has(keyOf(job, purpose)) && blockedBy.some((parent) => known.has(keyOf(parent.job, parent.work)));
   const all = [...selected];
   let steps = 0;
   function* addBlocked(child: JobName): TimeSliced<void> {
-    for (const part of unrepeatedParts(state, child)) {
+    for (const part of notDoneParts(state, child)) {
       const runs = part.filter(isFurther);
       for (const { purpose } of runs) known.add(keyOf(child, purpose));
       all.push(...itemsOfJob(runs, false));
@@ -239,8 +239,8 @@ function blockedJson(
     .slice(0, LISTED_BLOCKED_RUNS);
   const runs = first.flatMap(({ job: name, work }) => {
     const job = state.job(name);
-    const run = job && findUnrepeated(state, job, work);
-    return run === undefined ? [] : unrepeatedJson(services, caller, run);
+    const run = job && findNotDone(state, job, work);
+    return run === undefined ? [] : notDoneJson(services, caller, run);
   });
   return { total: countRuns(items), runs };
 }

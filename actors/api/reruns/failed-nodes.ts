@@ -6,10 +6,10 @@ import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
@@ -51,20 +51,20 @@ export function failedNodesOf(services: Reads, run: Run): readonly NodeName[] {
  */
 export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | string {
   const { state } = services;
-  const executions = state.executions(job.name);
-  if (executions.length === 0) return 'has not run yet';
+  const attempts = state.executions(job.name);
+  if (attempts.length === 0) return 'has not run yet';
   const most = selectorFor(job).maxNodes(untaggedRule(services));
   // If a job normally runs on several nodes, a run on a node that the user has selected is only a trial run. It doesn't
   // replace the result of the latest normal run.
-  const isTest = ({ input }: ExecutionRecord): boolean => most !== 1 && input?.node !== undefined;
-  const latest = executions.findLast((one) => !isTest(one));
+  const isTest = ({ input }: AttemptRecord): boolean => most !== 1 && input?.node !== undefined;
+  const latest = attempts.findLast((one) => !isTest(one));
   if (latest === undefined) return 'has no stored runs, except on selected nodes';
 
   const run = state.run(latest);
   const stored = run?.series;
   const known = stored ?? { first: latest.runStamp, succeeded: [] };
   const { first } = known;
-  const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
+  const ofSeries = attempts.filter(({ runStamp }) => runStamp >= first);
   const isWaiting = state
     .waitingWork(job.name)
     .some((work) => work.runStamp >= first && !isHeldForOtherWork(state, work));
@@ -80,8 +80,8 @@ export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | 
   const hasAllResults =
     (known === stored && job.rollout !== null) ||
     new Set([...ran, ...known.succeeded]).size >= Math.min(most, matching.length) ||
-    executions.length > ofSeries.length ||
-    executions.length >= job.successCount + job.errorCount;
+    attempts.length > ofSeries.length ||
+    attempts.length >= job.successCount + job.errorCount;
   if (!hasAllResults) return 'no longer has the results of its latest run on all nodes: increase its retention';
 
   // The success of a trial run only counts if it had the same command and parameters, and its node matches the job's
@@ -107,20 +107,19 @@ export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | 
 
 function wasDismissed({ state, rules }: Reads, job: JobRecord, run: Run): boolean {
   const work = purposeOf(run);
-  if (work === null || findUnrepeated(state, job, work) !== undefined) return false;
+  if (work === null || findNotDone(state, job, work) !== undefined) return false;
   return new StoredOutcomes(state, job.name, rules).settlementOf(run.scheduledAtMs)?.code === 'dismissed';
 }
 
 /** Returns the nodes that still owe their part of a run, which includes those on which it never started. */
-function absentNodesOf(state: Services['state'], job: JobRecord, latest: ExecutionRecord): readonly NodeName[] {
+function absentNodesOf(state: Services['state'], job: JobRecord, latest: AttemptRecord): readonly NodeName[] {
   const run = state.run(latest);
   const purpose = run && purposeOf(run);
-  const listed = purpose == null ? undefined : findUnrepeated(state, job, purpose);
+  const listed = purpose == null ? undefined : findNotDone(state, job, purpose);
   return listed?.blockedBy?.length ? [] : (listed?.nodes ?? []);
 }
 
-const workOf = ({ input }: ExecutionRecord): string =>
-  JSON.stringify([input?.params ?? {}, input?.command, input?.env]);
+const workOf = ({ input }: AttemptRecord): string => JSON.stringify([input?.params ?? {}, input?.command, input?.env]);
 
 interface SeriesNodes {
   /** Maximum number of nodes on which the job runs. */
@@ -153,8 +152,8 @@ function nodesToRepeat(
   return [...new Set([...failed.filter((node) => live.has(node)), ...others, ...failed])].slice(0, wanted);
 }
 
-const nodesOf = (executions: readonly ExecutionRecord[]): ReadonlySet<NodeName> =>
-  new Set(executions.map(({ node }) => node));
+const nodesOf = (attempts: readonly AttemptRecord[]): ReadonlySet<NodeName> =>
+  new Set(attempts.map(({ node }) => node));
 
 export const selectorFor = (job: JobRecord): NodeSelector => selectorOf(neededTags(job));
 

@@ -21,7 +21,7 @@ import { followsSuccess } from '../../../src/state/reruns/followers.ts';
 import { awaitsAll, childrenOf, readValues } from '../../../src/state/runs/chains/after.ts';
 import { markDoneError, runsOfWork } from '../../../src/state/runs/chains/mark-done.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { isOutstanding } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { isOutstanding } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';

@@ -18,7 +18,7 @@ export function parentInputOf(
   const entries = parents.flatMap(({ job: formerName, runStamp }) => {
     const job = currentName(state, formerName);
     if (!mayAccessJob(job)) return [];
-    const values = lastAttempts(state.executionsOfRun({ job, runStamp }))
+    const values = lastAttempts(state.attemptsByRun({ job, runStamp }))
       .flatMap((attempt) => Object.entries(attempt.values ?? {}))
       .filter(([name]) => name !== STATUS_VALUE);
     if (values.length > 0) return values;

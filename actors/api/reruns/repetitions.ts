@@ -1,4 +1,4 @@
-import { executionId, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
 import { count, objectOf, oneOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { keyOfRun, keyOfRunsSince, type RunNote } from '../../../src/state/runs/records.ts';
@@ -36,7 +36,7 @@ export function shownRepetition(sources: TriggerSources, repetition: StoredRun |
     trigger: triggerOf(sources, last),
     started_by: starterOf(last),
     state: result ?? ('running' as const),
-    execution: executionId(last.stamp, last.node),
+    execution: attemptIdOf(last.stamp, last.node),
     at: timeOf(endOrStartOf(repetition)),
     text: describeRepetition(repetition, (atMs) => times.at(atMs)),
   };

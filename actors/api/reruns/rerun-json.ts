@@ -36,10 +36,10 @@ import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
 import { awaitsItsTime, findPlannedWait } from '../../../src/state/runs/timing/held-work.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { explainedJson, listedMarksJson, perhapsExplained } from '../runs/launch-schemas.ts';
@@ -299,7 +299,7 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
   reason,
 });
 
-function listedFields({ cause }: PlannedStep, listed: UnrepeatedRun | undefined) {
+function listedFields({ cause }: PlannedStep, listed: NotDoneRun | undefined) {
   const word = listed && runWord(listed.state, listedMarksJson(listed.reason));
   return { listed_as: word === cause ? undefined : word, missing_nodes: listed?.nodes };
 }

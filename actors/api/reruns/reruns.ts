@@ -23,8 +23,8 @@ import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
   type Planner,
   planChosenRuns,
+  planNotDone,
   planRerun,
-  planUnrepeated,
   type RerunPlan,
 } from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
@@ -35,10 +35,10 @@ import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { findOwedParts } from '../../../src/state/runs/chains/partly-done-steps.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { findOutdatedReason } from '../../../src/state/runs/unrepeated/latest-only.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findOutdatedReason } from '../../../src/state/runs/not-done/latest-only.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
+import { lastUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
@@ -52,7 +52,7 @@ import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { stepDate } from './mark-done.ts';
 import { notesOnMissingNodes } from './missing-nodes.ts';
-import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
+import { earlierFlag, selectNotDone } from './not-done.ts';
 import { pauseTestFor } from './passed-pauses.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
@@ -286,7 +286,7 @@ const planned =
     };
     const sources = { state, rules, nowMs: nowMs() };
     const folded = new FoldedPlans(state, fold === true);
-    const listed = selectUnrepeated(state, {
+    const listed = selectNotDone(state, {
       prefixes: planner.prefixes,
       selector: request.selector,
       problem,
@@ -316,7 +316,7 @@ const planned =
             planner,
           )
         : isListed === true || problem !== undefined
-          ? planUnrepeated(sources, withPartlyDoneSteps(state, listed, request.selector.names ?? []), planner)
+          ? planNotDone(sources, withPartlyDoneSteps(state, listed, request.selector.names ?? []), planner)
           : planRerun(sources, request, planner);
     runInSlices(work, after, (plan) =>
       reply(() => make(typeof plan === 'string' ? reject('', plan) : folded.complete(plan))),
@@ -326,13 +326,13 @@ const planned =
 /** If a node has caught up by itself, only the steps after the named job remain to be repeated. */
 function* withPartlyDoneSteps(
   state: Services['state'],
-  listed: Iterable<readonly UnrepeatedRun[]>,
+  listed: Iterable<readonly NotDoneRun[]>,
   names: readonly string[],
-): Generator<readonly UnrepeatedRun[]> {
+): Generator<readonly NotDoneRun[]> {
   yield* listed;
   for (const parent of names.flatMap((name) => state.job(jobName(name)) ?? []))
     for (const child of childrenOf(state, parent))
-      yield unrepeatedRuns(state, child.name, 'limited').filter(
+      yield notDoneRuns(state, child.name, 'limited').filter(
         (run) => run.lacks !== undefined && findOwedParts(state, child, run).length === 0,
       );
 }

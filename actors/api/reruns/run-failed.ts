@@ -23,8 +23,8 @@ import { findPartlyDoneSteps } from '../../../src/state/runs/chains/partly-done-
 import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { allUndoneTotals } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import { allUndoneTotals } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { Caller } from '../access/authentication.ts';
 import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import {
@@ -151,7 +151,7 @@ function chooseRepair(
 
 function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
   const hasWork = [`${name}\0`, instanceName(name, '')].some(
-    (prefix) => state.lastKeys('unrepeated', prefix, 1).length > 0,
+    (prefix) => state.lastKeys('notDone', prefix, 1).length > 0,
   );
   const hasPlans = allUndoneTotals(state).some(({ job }) => jobOfInstance(job) === name);
   return hasWork || hasPlans

@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { firstAllowedMs, openingsOf } from '../../../src/state/runs/timing/may-start.ts';
 import { relativesOf } from '../../../src/state/runs/turns/chain-reach.ts';
-import { usualDurations } from '../runs/execution-texts.ts';
+import { usualDurations } from '../runs/attempt-texts.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 

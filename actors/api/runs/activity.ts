@@ -1,18 +1,18 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { readBacklog } from '../../../src/state/runs/planned/unopened-plans.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';
 
 /** The work that is running or waiting at the moment. */
 export interface Activity {
   /** Jobs that have an open run, or will be started by a rerun. */
   readonly jobs: ReadonlySet<JobName>;
-  readonly running: readonly ExecutionRecord[];
-  /** Jobs that have an execution on a node. */
+  readonly running: readonly AttemptRecord[];
+  /** Jobs that have an attempt on a node. */
   readonly executing: ReadonlySet<JobName>;
   /**
-   * Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait
+   * Number of attempts that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait
    * for the end of the previous run (`previous`).
    */
   readonly counts: Readonly<Record<'running' | 'slot' | 'retry' | 'previous', number>>;
@@ -41,7 +41,7 @@ export function readActivity(
 function* activityOf(
   { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   jobs: ReadonlySet<JobName>,
-  running: readonly ExecutionRecord[],
+  running: readonly AttemptRecord[],
   waiting: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
 ): TimeSliced<Activity> {
@@ -59,7 +59,7 @@ function* activityOf(
   return { jobs, running, executing: new Set(running.map(({ job }) => job)), counts };
 }
 
-/** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */
+/** Returns what the waiting attempt needs before it can start. Null if it only waits until a node has been chosen. */
 function awaitedBy({ waits, reason, awaits }: UnplacedWork): 'slot' | 'retry' | 'previous' | null {
   if (awaits === 'turn') return 'previous';
   if (waits === null) return reason === 'retry' ? 'retry' : null;

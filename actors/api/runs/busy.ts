@@ -3,8 +3,8 @@ import { isListed } from '../access/authentication.ts';
 import { askCodes } from '../server/documentation.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { busyJson } from './execution-json.ts';
-import { executionSchema } from './execution-schemas.ts';
+import { busyJson } from './attempt-json.ts';
+import { attemptSchema } from './attempt-schemas.ts';
 
 const listBusy = route('GET /v1/busy', {
   id: 'busy',
@@ -12,14 +12,14 @@ const listBusy = route('GET /v1/busy', {
   summary: 'List running attempts with their latest output.',
   access: 'viewer of their jobs',
   needsCurrentState: false,
-  answers: { 200: ['The attempts, oldest first.', listOf(executionSchema)] },
+  answers: { 200: ['The attempts, oldest first.', listOf(attemptSchema)] },
   emptyErrors: askCodes,
   handle:
     ({ caller }, { requests, state }: Pick<Services, 'requests' | 'state'>) =>
     ({ whenDone }) =>
       requests.listBusy(
-        whenDone((executions) => {
-          const theirs = executions.filter(({ job }) => isListed(caller, job));
+        whenDone((attempts) => {
+          const theirs = attempts.filter(({ job }) => isListed(caller, job));
           const sorted = theirs.toSorted((a, b) =>
             a.startedAtNs < b.startedAtNs ? -1 : Number(a.startedAtNs > b.startedAtNs),
           );

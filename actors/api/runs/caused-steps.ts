@@ -18,7 +18,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
-import { datesFrom } from './execution-json.ts';
+import { datesFrom } from './attempt-json.ts';
 import { runListLimits } from './limits.ts';
 import { type ChainRun, chainStates, readChain } from './read-chain.ts';
 
@@ -57,9 +57,9 @@ const isOpen = ({ runStamp, state }: ChainRun): boolean =>
   runStamp !== null && (state === 'running' || state === 'waiting');
 
 /** A join that waits for another parent hasn't been caused yet, and a step after a run with nothing to do isn't needed. */
-function hasFailed({ runStamp, state, unrepeated }: ChainRun): boolean {
+function hasFailed({ runStamp, state, notDone }: ChainRun): boolean {
   if (runStamp !== null) return state !== 'succeeded';
-  return state === 'skipped' || state === 'missed' || unrepeated !== undefined;
+  return state === 'skipped' || state === 'missed' || notDone !== undefined;
 }
 
 function* readCaused(

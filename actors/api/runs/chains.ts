@@ -1,5 +1,5 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import { executionId } from '../../../src/common/units.ts';
+import { attemptIdOf } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -20,7 +20,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Caller } from '../access/authentication.ts';
 import { mayAccessJob } from '../access/authentication.ts';
-import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
+import { notDoneJson, notDoneSchema } from '../reruns/not-done.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
@@ -62,7 +62,7 @@ const chainSchema = objectOf({
   from: time,
   to: time,
   not_repeated: {
-    ...listOf(unrepeatedSchema),
+    ...listOf(notDoneSchema),
     description:
       'The runs of the chain whose work was not done. To repeat them, pass them as `runs` to `POST /v1/reruns`.',
   },
@@ -164,9 +164,9 @@ function chainJson(
     answer: answerFor(runs, delays.at(-1) ?? null, new LocalTimes(zone, nowMs).at(toMs - (toMs % 60_000))),
     from: timeOf(fromMs),
     to: timeOf(toMs),
-    not_repeated: [
-      ...new Map(runs.flatMap(({ unrepeated: run }) => (run ? [[run.job, run] as const] : []))).values(),
-    ].map((run) => unrepeatedJson(services, caller, run)),
+    not_repeated: [...new Map(runs.flatMap(({ notDone: run }) => (run ? [[run.job, run] as const] : []))).values()].map(
+      (run) => notDoneJson(services, caller, run),
+    ),
     complete: !isCut,
     runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
   };
@@ -193,7 +193,7 @@ function runJson(
     scheduled_at: timeOf(dueMs),
     started_at: startMs === null ? undefined : timeOf(startMs),
     ended_at: endMs === null ? undefined : timeOf(endMs),
-    execution: last === undefined ? undefined : executionId(last.stamp, last.node),
+    execution: last === undefined ? undefined : attemptIdOf(last.stamp, last.node),
     executions: executions.length,
     after: parents,
     repeats: repeats === null ? undefined : runId(repeats),

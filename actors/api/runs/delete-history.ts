@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import type { DeleteExecutions } from '../../../src/state/jobs/command-fields.ts';
+import type { DeleteAttempts } from '../../../src/state/jobs/command-fields.ts';
 import { readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { mapTableInSlices } from '../../../src/state/machine/table-slices.ts';
 import type { ProblemRange } from '../../../src/state/problems/records.ts';
@@ -17,7 +17,7 @@ export function deleteHistory(services: Deleting, name: JobName, done: Done<null
   );
 }
 
-function* planSteps(services: Deleting, name: JobName): TimeSliced<readonly DeleteExecutions[]> {
+function* planSteps(services: Deleting, name: JobName): TimeSliced<readonly DeleteAttempts[]> {
   const ranges = yield* divideProblems(services);
   const parts = inSteps((yield* readWithInstances(services.state, name)).slice(1));
   const length = Math.max(ranges.length, parts.length);

@@ -1,18 +1,18 @@
-import { executionId, type WallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type WallMs } from '../../../src/common/units.ts';
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { awaitsNode } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
-import { latenessMs } from './execution-texts.ts';
+import { latenessMs } from './attempt-texts.ts';
 import {
   explainedJson,
   heldLaunchSchema,
@@ -40,7 +40,7 @@ const listLaunches = route('GET /v1/launches', {
   query: {
     state: {
       ...oneOf(['missed', 'skipped', 'held', 'lost', 'late', 'queued']),
-      description: `Only runs in this state. Default: missed, skipped and held. A page has up to ${runListLimits.executionsPerPage} entries.`,
+      description: `Only runs in this state. Default: missed, skipped and held. A page has up to ${runListLimits.attemptsPerPage} entries.`,
     },
     job: { ...text, description: 'Only runs of this job.' },
     ...page,
@@ -86,7 +86,7 @@ function findNotStarted(
   { job, start, end: given }: RecentQuery,
   done: (page: RecentPage<{ readonly json: Launch }>) => void,
 ): void {
-  const end = Math.min(given ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches);
+  const end = Math.min(given ?? start + runListLimits.attemptsPerPage, runLimits.listedLaunches);
   activeWork.unstarted(job, (held) => {
     const missed = state.recentNotes('missed', { job, start: 0, end });
     const skipped = state.recentNotes('skipped', { job, start: 0, end });
@@ -98,7 +98,7 @@ function findNotStarted(
   });
 }
 
-/** A waiting run, or one of its executions. */
+/** A waiting run, or one of its attempts. */
 const queuedJson = (state: StateReads, work: UnplacedWork, nowMs: WallMs): Launch => ({
   job: work.job,
   state: 'queued',
@@ -129,15 +129,15 @@ export const notedJson = (note: RunNote) => ({
   ...explainedJson(note.reason),
 });
 
-const startedJson = ({ stamp, runStamp, node, scheduledAtMs }: ExecutionRecord) => ({
-  execution: executionId(stamp, node),
+const startedJson = ({ stamp, runStamp, node, scheduledAtMs }: AttemptRecord) => ({
+  execution: attemptIdOf(stamp, node),
   run: runId(runStamp),
   scheduled_at: timeOf(scheduledAtMs),
 });
 
-const lossJson = (record: ExecutionRecord): Launch => ({ job: record.job, state: 'lost', ...startedJson(record) });
+const lossJson = (record: AttemptRecord): Launch => ({ job: record.job, state: 'lost', ...startedJson(record) });
 
-const lateJson = (record: ExecutionRecord): Launch => ({
+const lateJson = (record: AttemptRecord): Launch => ({
   job: record.job,
   state: 'late',
   ...startedJson(record),

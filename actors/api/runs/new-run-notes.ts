@@ -25,7 +25,7 @@ export function notesOnNewRun(
   const hasWaitingRun = job.openRuns > 0 && state.waitingWork(name).length > 0;
   const notes = [
     // The run of an exclusive job waits for the active one, which is an obstacle.
-    job.executionsRunning > 0 && !isExclusive(job) && 'a run is still active, and both will run at the same time',
+    job.attemptsRunning > 0 && !isExclusive(job) && 'a run is still active, and both will run at the same time',
     hasWaitingRun && 'another run already waits, and will start too',
     // A new run doesn't settle a due time. Whoever uses it as a repair would later be offered the same work again.
     job.latestOnly !== true &&

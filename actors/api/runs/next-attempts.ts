@@ -7,7 +7,7 @@ import {
   nextAttemptOf,
 } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { findSleepingAttempt } from '../../../src/state/runs/planned/find-plan.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
@@ -39,14 +39,14 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
   return { attempt: next.attempt, attempts: next.attempts, at: timeOf(next.atMs), text };
 }
 
-/** Returns a function that finds the retry of an execution. Its result is undefined if the execution isn't retried. */
-export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
+/** Returns a function that finds the retry of an attempt. Its result is undefined if the attempt isn't retried. */
+export function nextAttempts(sources: Sources): (attempt: AttemptRecord) => ShownAttempt | undefined {
   const openWork = oncePerKey((job: JobName) => sources.state.openWork(job));
-  return (execution) => {
-    if (execution.state.result !== 'failed') return undefined;
-    const sleeping = findSleepingAttempt(sources.state, execution);
-    const work = (sleeping === undefined ? openWork(execution.job) : [sleeping]).find((one) =>
-      isNextAttempt(one, execution),
+  return (attempt) => {
+    if (attempt.state.result !== 'failed') return undefined;
+    const sleeping = findSleepingAttempt(sources.state, attempt);
+    const work = (sleeping === undefined ? openWork(attempt.job) : [sleeping]).find((one) =>
+      isNextAttempt(one, attempt),
     );
     return work && shownAttempt(sources, work);
   };

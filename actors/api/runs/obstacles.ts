@@ -67,7 +67,7 @@ function* findOverlaps({ state, rules }: Sources, job: JobRecord) {
   if (!isExclusive(job)) return [];
   const zone = zoneOfJob(rules, job);
   const runningOf = (name: JobName) =>
-    (state.get('progress', name)?.openRuns ?? 0) > 0 ? state.openExecutions(name) : [];
+    (state.get('progress', name)?.openRuns ?? 0) > 0 ? state.openAttempts(name) : [];
   const names = yield* readWithInstances(state, job.name);
   const running = yield* mapInSlices(names, INSTANCES_PER_SLICE, runningOf);
   return running.flat().map(({ runStamp, node, startedAtNs }) => ({

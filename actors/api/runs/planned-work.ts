@@ -1,14 +1,14 @@
-import { executionId } from '../../../src/common/units.ts';
+import { attemptIdOf } from '../../../src/common/units.ts';
 import { flag, listOf, named, objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { findPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasBegun, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
 import { openRepetitionOf, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { isRepeatable, offered, planActions } from '../access/actions.ts';
-import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
+import { notDoneJson, notDoneSchema } from '../reruns/not-done.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
@@ -22,7 +22,7 @@ const plannedWork = named(
     repeating: { ...flag, description: 'Whether `run` is a rerun that has not ended.' },
     waits: optional({ ...text, description: 'Why the run, or its next attempt, has not started, if that is known.' }),
     not_repeated: optional({
-      ...unrepeatedSchema,
+      ...notDoneSchema,
       description: 'Set if its work is not done. It selects exactly this run for a rerun or a dismissal.',
     }),
     actions: { ...listOf(oneOf(planActions)), description: 'What the caller can do with this key.' },
@@ -40,7 +40,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const job = findJobOrInstance(services, path.job);
     const planned =
       (isRunKey(path.run) ? findPlan(state, job.name, path.run) : undefined) ?? refuse('planned_run_not_found');
-    const listed = findUnrepeated(state, job, workOfPlan(planned));
+    const listed = findNotDone(state, job, workOfPlan(planned));
     const ref = { job: job.name, runStamp: withLatestTry(services, planned).runStamp };
     const stored = state.run(ref);
     const last = stored?.executions.at(-1);
@@ -54,10 +54,10 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const waits = phase === 'queued' || phase === 'retrying';
     return {
       run: stored && runId(ref.runStamp),
-      execution: last && executionId(last.stamp, last.node),
+      execution: last && attemptIdOf(last.stamp, last.node),
       repeating,
       waits: isHeld ? heldPlanReason : waiting && waitReasonOf(state, waiting, nowMs()),
-      not_repeated: listed && unrepeatedJson(services, caller, listed),
+      not_repeated: listed && notDoneJson(services, caller, listed),
       actions: offered(caller, job.name, {
         retry: phase === 'retrying',
         rerun: listed !== undefined && !repeating && isRepeatable(job, listed),

@@ -20,10 +20,13 @@ import type { Cycle } from '../../../src/state/runs/chains/records.ts';
 import { describeReason, explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { latestNotDone } from '../../../src/state/runs/not-done/long-lists.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunNote } from '../../../src/state/runs/records.ts';
 import {
-  type ExecutionRecord,
+  type AttemptRecord,
   keyOfRun,
   type Run,
   type RunRef,
@@ -32,10 +35,7 @@ import {
 } from '../../../src/state/runs/records.ts';
 import { hadNothingToDo, isStoppedResult, statusOfResult } from '../../../src/state/runs/results/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
-import { latestUnrepeated } from '../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
-import { usualDurations } from './execution-texts.ts';
+import { usualDurations } from './attempt-texts.ts';
 import { runListLimits } from './limits.ts';
 import { runStates } from './run-schemas.ts';
 
@@ -53,14 +53,14 @@ export interface ChainRun extends ChainTimes {
   /** Null if the job hasn't run. */
   readonly runStamp: Stamp | null;
   readonly state: ChainState;
-  readonly executions: readonly ExecutionRecord[];
+  readonly executions: readonly AttemptRecord[];
   /** The earlier run that this one has repeated. Null if it is not a rerun. */
   readonly repeats: Stamp | null;
   /** Why the job hasn't run, such as `load failed`. Empty if it has. */
   readonly reason: string;
   readonly hadNothingToDo: boolean;
   /** The entry in the list of work that wasn't done, if this run or cycle is there. */
-  readonly unrepeated: UnrepeatedRun | undefined;
+  readonly notDone: NotDoneRun | undefined;
 }
 
 export interface Chain {
@@ -75,7 +75,7 @@ const RUNS_PER_SLICE = 20;
 
 type Reads = Pick<
   StateReads,
-  'get' | 'scan' | 'lastKeys' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'
+  'get' | 'scan' | 'lastKeys' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'lastAttemptsOfJob'
 >;
 
 type FoundRun = StoredRun & Pick<ChainRun, 'repeats'>;
@@ -225,8 +225,8 @@ export function* readChain(
   const runs: ChainRun[] = [];
   for (const run of found) {
     const [job, purpose] = [state.job(run.job), purposeOf(run)];
-    const unrepeated = job && purpose && run.result !== 'succeeded' ? findUnrepeated(state, job, purpose) : undefined;
-    runs.push({ ...withTimes(run, positions, usualMs(run.job)), hadNothingToDo: hadNothingToDo(run), unrepeated });
+    const notDone = job && purpose && run.result !== 'succeeded' ? findNotDone(state, job, purpose) : undefined;
+    runs.push({ ...withTimes(run, positions, usualMs(run.job)), hadNothingToDo: hadNothingToDo(run), notDone });
     if (runs.length % RUNS_PER_SLICE === 0) yield;
   }
   // A job that needs all its parents is blocked as soon as one of them is, even if it also waits for another one.
@@ -243,7 +243,7 @@ function withTimes(
   { job, runStamp, scheduledAtMs, startedBy, executions, result, repeats }: FoundRun,
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
-): Omit<ChainRun, 'hadNothingToDo' | 'unrepeated'> {
+): Omit<ChainRun, 'hadNothingToDo' | 'notDone'> {
   const before = [
     ...(startedBy?.parents ?? []).map((parent) => parent.runStamp),
     ...(repeats === null ? [] : [repeats]),
@@ -303,7 +303,7 @@ function* addIdleJobs(
         executions: [],
         repeats: null,
         hadNothingToDo: false,
-        unrepeated: findBlocked(state, child, run, search),
+        notDone: findBlocked(state, child, run, search),
         ...times,
         state: idle.state,
         reason: idle.reason,
@@ -313,17 +313,15 @@ function* addIdleJobs(
 }
 
 /** Returns the blocked run of a job that this run of a parent, or the lack of it, belongs to. */
-function findBlocked(state: Reads, child: JobRecord, parent: ChainRun, search: ChainSearch): UnrepeatedRun | undefined {
-  const work = parent.unrepeated?.purpose;
-  const isOwn = ({ blockedBy = [] }: UnrepeatedRun): boolean =>
+function findBlocked(state: Reads, child: JobRecord, parent: ChainRun, search: ChainSearch): NotDoneRun | undefined {
+  const work = parent.notDone?.purpose;
+  const isOwn = ({ blockedBy = [] }: NotDoneRun): boolean =>
     blockedBy.some((one) => one.job === parent.job && work !== undefined && isSameWork(one.work, work));
   const ofCycle = search.cycleWith(child.name, parent.runStamp)?.blocked;
-  if (child.unrepeated === null) return undefined;
-  if (ofCycle !== undefined) return findUnrepeated(state, child, ofCycle);
-  const forSameWork = work && findUnrepeated(state, child, work);
-  return forSameWork !== undefined && isOwn(forSameWork)
-    ? forSameWork
-    : latestUnrepeated(state, child.name).find(isOwn);
+  if (child.notDone === null) return undefined;
+  if (ofCycle !== undefined) return findNotDone(state, child, ofCycle);
+  const forSameWork = work && findNotDone(state, child, work);
+  return forSameWork !== undefined && isOwn(forSameWork) ? forSameWork : latestNotDone(state, child.name).find(isOwn);
 }
 
 /** Returns why a job hasn't run after its parent. Null if it didn't have to, or if the reason isn't known. */

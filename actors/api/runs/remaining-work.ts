@@ -9,11 +9,11 @@ import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
+import { countNotDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { countPlansUntil, countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
-import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 
@@ -46,11 +46,11 @@ export function* readRemainingWork(
     if (job === undefined || job.perNode === true) continue;
     const plans = yield* countPlans(state, name, nowMs());
     const waitingRuns = new Set(state.openWork(name).map(({ runStamp }) => runStamp));
-    totals.running += state.openExecutions(name).filter(({ stop }) => stop === null).length;
+    totals.running += state.openAttempts(name).filter(({ stop }) => stop === null).length;
     totals.waiting +=
       waitingRuns.size + plans.waiting + job.heldDeliveries + Number(runsAfterPause(state, pauses, name));
     totals.planned += plans.later;
-    totals.not_done += countUnrepeated(job);
+    totals.not_done += countNotDoneRuns(job);
     nextMs = Math.min(nextMs, nextDueMs(rules, job, nowMs()) ?? nextMs);
   }
   return { ...totals, next: Number.isFinite(nextMs) ? timeOf(wallMs(nextMs)) : undefined };

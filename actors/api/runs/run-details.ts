@@ -16,11 +16,11 @@ import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { reasonOfAbsence } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunRef } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { actionsOfRun, runActions } from '../access/actions.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
@@ -33,9 +33,9 @@ import type { Query } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Responder, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { recentAttempts, waitingJson } from './attempt-json.ts';
+import { recentAttemptSchema, waitingAttemptSchema } from './attempt-schemas.ts';
 import { awaitCausedSteps, type Caused, causedSchema, chainParameter } from './caused-steps.ts';
-import { recentExecutions, waitingJson } from './execution-json.ts';
-import { recentExecutionSchema, waitingExecutionSchema } from './execution-schemas.ts';
 import { triggerOf } from './run-members.ts';
 import { trigger } from './run-schemas.ts';
 import { JobTimes } from './why/read-situation.ts';
@@ -67,7 +67,7 @@ const runProperties = {
   absence: optional({ ...text, description: 'Names the nodes that the run has left out because they were away.' }),
   waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
   attempts: {
-    ...listOf(either(recentExecutionSchema, waitingExecutionSchema)),
+    ...listOf(either(recentAttemptSchema, waitingAttemptSchema)),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
   actions: { ...listOf(oneOf(runActions)), description: 'What the caller can do with the run.' },
@@ -184,7 +184,7 @@ export function runWithOutputJson(
   return { ...runJson(services, caller, job, situation), output: outputs.join('') };
 }
 
-function exitCodeOf({ state }: RunReads, attempt: ExecutionRecord): number | undefined {
+function exitCodeOf({ state }: RunReads, attempt: AttemptRecord): number | undefined {
   const ending = attempt.ending ?? readFailure(state, attempt);
   if (ending !== null) return ending.code === 'exit' ? Number(ending.value) : undefined;
   const runsProgram = configKeys.get(state.job(attempt.job)?.executor ?? '')?.includes('success_codes') === true;
@@ -207,9 +207,9 @@ function runJson(
   const stored = services.state.job(job);
   const owner = stored?.owner ?? '';
   const purpose = purposeOf(record);
-  const listed = stored && purpose ? findUnrepeated(services.state, stored, purpose) : undefined;
+  const listed = stored && purpose ? findNotDone(services.state, stored, purpose) : undefined;
   const attempts = [
-    ...runs.map(recentExecutions(services)),
+    ...runs.map(recentAttempts(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
   ];
   const failedNodes = failedNodesOf(services, record);

@@ -1,13 +1,13 @@
 import { wallMsOf, wallNs } from '../../../src/common/units.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { findSleepingRun } from '../../../src/state/runs/planned/find-plan.ts';
-import { type ExecutionRecord, keyOfRun } from '../../../src/state/runs/records.ts';
+import { type AttemptRecord, keyOfRun } from '../../../src/state/runs/records.ts';
 import { describeTrigger, runId, starterOf } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
 
-/** The data of an execution, or of a run that has none yet, that shows what started it. */
-type Started = Pick<ExecutionRecord, 'job' | 'runStamp' | 'scheduledAtMs' | 'cause' | 'startedBy' | 'input'>;
+/** The data of an attempt, or of a run that has none yet, that shows what started it. */
+type Started = Pick<AttemptRecord, 'job' | 'runStamp' | 'scheduledAtMs' | 'cause' | 'startedBy' | 'input'>;
 
 /** What the API needs in order to describe what started a run. */
 export type TriggerSources = Pick<Services, 'state' | 'rules'>;
@@ -32,10 +32,10 @@ export function plannedKeyOf(
   return run && planKeyOf(run);
 }
 
-/** The ID of the run of an execution, and what started it. */
-export const runOf = (sources: TriggerSources, execution: ExecutionRecord) => ({
-  run: runId(execution.runStamp),
-  trigger: triggerOf(sources, execution),
-  started_by: starterOf(execution),
-  key: plannedKeyOf(sources, execution),
+/** The ID of the run of an attempt, and what started it. */
+export const runOf = (sources: TriggerSources, attempt: AttemptRecord) => ({
+  run: runId(attempt.runStamp),
+  trigger: triggerOf(sources, attempt),
+  started_by: starterOf(attempt),
+  key: plannedKeyOf(sources, attempt),
 });

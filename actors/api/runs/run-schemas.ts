@@ -27,8 +27,8 @@ export const startedBy = optional(
 
 export const plannedKey = optional({ ...text, description: 'The key, if this is a planned run or a rerun of one.' });
 
-/** The states by which the list of all executions can be filtered. */
-export const executionStates = [
+/** The states by which the list of all attempts can be filtered. */
+export const attemptStateNames = [
   'running',
   'waiting',
   'succeeded',

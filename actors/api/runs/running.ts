@@ -3,7 +3,7 @@ import { type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import {
   inOrder,
   latestFirst,
@@ -22,7 +22,7 @@ import { CoalescedRead } from '../server/shared-reads.ts';
 import { runListLimits } from './limits.ts';
 
 /**
- * Maximum time for which a list of running or waiting executions is cached, in ms. On a busy machine, reading it takes
+ * Maximum time for which a list of running or waiting attempts is cached, in ms. On a busy machine, reading it takes
  * long, but users still expect to see the runs that they have just started or stopped.
  */
 const MAX_CACHE_MS = 1_000;
@@ -33,7 +33,7 @@ interface Sources extends Clock {
   readonly cluster: ClusterView;
 }
 
-/** Reads running executions and waiting work. There may be thousands, so they are read in slices. */
+/** Reads running attempts and waiting work. There may be thousands, so they are read in slices. */
 export class ActiveWork {
   readonly #running: CoalescedRead<Running>;
   readonly #waiting: CoalescedRead<readonly UnplacedWork[]>;
@@ -51,7 +51,7 @@ export class ActiveWork {
   }
 
   /**
-   * Passes the running executions of all jobs to `done`, immediately or later. The other methods do the same with their
+   * Passes the running attempts of all jobs to `done`, immediately or later. The other methods do the same with their
    * results.
    */
   running(done: (running: Running) => void): void {
@@ -63,15 +63,15 @@ export class ActiveWork {
     this.#busyJobs.get(done);
   }
 
-  /** The running executions of one job, or of all jobs. */
-  executions(job: JobName | null, done: (executions: readonly ExecutionRecord[]) => void): void {
+  /** The running attempts of one job, or of all jobs. */
+  executions(job: JobName | null, done: (attempts: readonly AttemptRecord[]) => void): void {
     if (job === null) this.#running.get(({ executions }) => done(executions));
     else if (this.#isPerNode(job)) this.#running.get(({ executions }) => done(ofInstances(executions, job)));
-    else done(latestFirst(this.#sources.state.openExecutions(job)));
+    else done(latestFirst(this.#sources.state.openAttempts(job)));
   }
 
   /**
-   * The executions that wait for a node or for capacity, ordered by due time. If `job` is null, includes those of all
+   * The attempts that wait for a node or for capacity, ordered by due time. If `job` is null, includes those of all
    * jobs.
    */
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {

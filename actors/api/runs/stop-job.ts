@@ -1,5 +1,5 @@
 import { mapInSlices, runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName, type WallMs, wallNsOf } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName, type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -19,7 +19,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { isSweepPending } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasDuePlans } from '../../../src/state/runs/planned/plan-lists.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { isStoppable } from '../../../src/state/runs/results/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE, latestFirst, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
@@ -30,8 +30,8 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
-import { datesFrom, executionJson, NO_OUTPUT, waitingJson } from './execution-json.ts';
-import { limits as executionLimits, stoppedSchema } from './executions.ts';
+import { attemptJson, datesFrom, NO_OUTPUT, waitingJson } from './attempt-json.ts';
+import { limits as attemptLimits, stoppedSchema } from './attempts.ts';
 import { readRemainingWork, remainingSchema } from './remaining-work.ts';
 
 const severalRuns = describeError(
@@ -82,7 +82,7 @@ type Stopping = Pick<Services, 'state' | 'rules' | 'writes' | 'nowMs' | 'after'>
 /** What a request stops of a job, or of one of its instances. */
 interface Selection {
   readonly item: StopItem;
-  readonly attempts: readonly ExecutionRecord[];
+  readonly attempts: readonly AttemptRecord[];
   /** One attempt of each selected run that isn't running. */
   readonly waiting: readonly UnplacedWork[];
   /** The due time of the selected run that waits for the end of a pause. Such a run has no ID yet. */
@@ -132,7 +132,7 @@ function stepsOf(selections: readonly Selection[]): readonly (readonly StopItem[
 }
 
 function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
-  const running = selections.flatMap(({ attempts }) => attempts.map(({ stamp, node }) => executionId(stamp, node)));
+  const running = selections.flatMap(({ attempts }) => attempts.map(({ stamp, node }) => attemptIdOf(stamp, node)));
   const ids =
     running.length > 0 ? running : selections.flatMap(({ waiting }) => waiting.map(({ runStamp }) => runId(runStamp)));
   const what = running.length > 0 ? 'running attempts' : 'waiting runs';
@@ -141,21 +141,18 @@ function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
 }
 
 /** Returns the attempts that the command has stopped. Some may have begun or ended since they were selected. */
-function stoppedAttempts(state: StateReads, { item, attempts }: Selection): readonly ExecutionRecord[] {
-  const isOwn = ({ runStamp }: ExecutionRecord): boolean => item.scope !== 'given' || item.runStamps.includes(runStamp);
-  const all = [
-    ...attempts.map((attempt) => currentOf(state, attempt)),
-    ...state.openExecutions(item.job).filter(isOwn),
-  ];
+function stoppedAttempts(state: StateReads, { item, attempts }: Selection): readonly AttemptRecord[] {
+  const isOwn = ({ runStamp }: AttemptRecord): boolean => item.scope !== 'given' || item.runStamps.includes(runStamp);
+  const all = [...attempts.map((attempt) => currentOf(state, attempt)), ...state.openAttempts(item.job).filter(isOwn)];
   const stopped = all.filter(({ stop }) => stop !== null);
-  return [...new Map(stopped.map((attempt) => [executionId(attempt.stamp, attempt.node), attempt])).values()];
+  return [...new Map(stopped.map((attempt) => [attemptIdOf(attempt.stamp, attempt.node), attempt])).values()];
 }
 
-const storedOf = (state: StateReads, { job, stamp, node }: ExecutionRecord) =>
-  state.execution(job, executionId(stamp, node));
+const storedOf = (state: StateReads, { job, stamp, node }: AttemptRecord) =>
+  state.execution(job, attemptIdOf(stamp, node));
 
 /** The attempts of a deleted job are removed when they end. */
-const currentOf = (state: StateReads, attempt: ExecutionRecord): ExecutionRecord => storedOf(state, attempt) ?? attempt;
+const currentOf = (state: StateReads, attempt: AttemptRecord): AttemptRecord => storedOf(state, attempt) ?? attempt;
 
 /** Calls `done` when each condition has been true once. They are checked in order, and in slices. */
 function awaitEach(
@@ -177,16 +174,16 @@ function awaitEach(
 function* describeStop(
   services: Stopping,
   jobs: readonly JobName[],
-  attempts: readonly ExecutionRecord[],
+  attempts: readonly AttemptRecord[],
   selections: readonly Selection[],
 ): TimeSliced<ValueOf<typeof stopResult>> {
   const { state } = services;
   const withDates = datesFrom(services);
   const stopped: ValueOf<typeof stoppedSchema>[] = [];
-  let leftBytes: number = executionLimits.listedOutputBytes;
+  let leftBytes: number = attemptLimits.listedOutputBytes;
   for (const attempt of attempts.map((one) => currentOf(state, one))) {
     leftBytes -= attempt.outputBytes;
-    stopped.push(executionJson(withDates(attempt), leftBytes < 0 ? NO_OUTPUT : state.output(attempt)));
+    stopped.push(attemptJson(withDates(attempt), leftBytes < 0 ? NO_OUTPUT : state.output(attempt)));
     if (stopped.length % JOBS_PER_SLICE === 0) yield;
   }
   for (const work of selections.flatMap(({ waiting }) => waiting)) {
@@ -229,7 +226,7 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
     if (body.run !== undefined && (body.all || stampOfRunId(body.run) === null))
       reject('run', '`run` must be the id of a run, and cannot be combined with `all`');
     // The attempts of a deleted job may still be running.
-    const hasAttempts = isJobOrInstanceName(path.job) && state.openExecutions(jobName(path.job)).length > 0;
+    const hasAttempts = isJobOrInstanceName(path.job) && state.openAttempts(jobName(path.job)).length > 0;
     const name = hasAttempts ? jobName(path.job) : findJobOrInstance(services, path.job).name;
     let isAborted = false;
     call.onAborted(() => {

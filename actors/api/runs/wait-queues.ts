@@ -31,7 +31,7 @@ import { describeHold, waitCodeOf, waitCodes } from './wait-reasons.ts';
 const limits = {
   /** Maximum number of queues in a response. */
   listedQueues: 50,
-  /** The rate of a queue is computed from at most this number of executions that have ended within this time. */
+  /** The rate of a queue is computed from at most this number of attempts that have ended within this time. */
   sampledEnds: 1_000,
   sampledMs: 300_000,
 } as const;
@@ -77,7 +77,7 @@ function callsHost(job: JobRecord | null, name: string): boolean {
   return host !== undefined && (host === name || hasHostPlaceholder(host));
 }
 
-/** Whether the end of an execution lets a queue advance. Queues that aren't listed here have no common rate. */
+/** Whether the end of an attempt lets a queue advance. Queues that aren't listed here have no common rate. */
 const advances: Partial<Record<WaitCode, (name: string, job: () => JobRecord | null, end: RunEntry) => boolean>> = {
   pool: (name, job) => job()?.pool === name,
   node: (name, _, { execution }) => name === '' || (execution !== null && nodeOf(execution) === name),
@@ -203,7 +203,7 @@ function namesIn(state: StateReads): (work: UnplacedWork) => string {
   };
 }
 
-/** Estimates how fast queues advance, from the executions that have ended last. */
+/** Estimates how fast queues advance, from the attempts that have ended last. */
 class RecentRates {
   readonly #state: StateReads;
   readonly #nowMs: WallMs;

@@ -1,6 +1,6 @@
-import type { ExecutionId, JobName, Stamp } from '../../../src/common/units.ts';
+import type { AttemptId, JobName, Stamp } from '../../../src/common/units.ts';
 import type { Clock } from '../server/clock.ts';
-import { ExecutionWatchers } from './execution-watchers.ts';
+import { AttemptWatchers } from './attempt-watchers.ts';
 
 /** A request that waits for the end of a run. */
 interface RunWaiter {
@@ -106,13 +106,13 @@ export class RunWaiters {
   }
 }
 
-/** Requests that wait for the end of a running execution. */
-export class ExecutionWaiters extends ExecutionWatchers<{ readonly ended: () => void }> {
+/** Requests that wait for the end of a running attempt. */
+export class AttemptWaiters extends AttemptWatchers<{ readonly ended: () => void }> {
   /**
-   * Calls `ended` once, when the execution has ended or its job was deleted. Returns a function that cancels waiting,
+   * Calls `ended` once, when the attempt has ended or its job was deleted. Returns a function that cancels waiting,
    * which can be called repeatedly.
    */
-  begin(job: JobName, id: ExecutionId, ended: () => void): () => void {
+  begin(job: JobName, id: AttemptId, ended: () => void): () => void {
     return this.add(job, id, { ended });
   }
 

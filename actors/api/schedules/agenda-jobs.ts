@@ -14,7 +14,7 @@ export interface AgendaFilter {
   readonly owner: string | null;
   /** Whether a job may run on the requested nodes. Only affects future runs. */
   readonly hasNode: (job: Placement) => boolean;
-  /** Past runs are only included for jobs whose latest execution ended at this Unix time (in seconds) or later. */
+  /** Past runs are only included for jobs whose latest attempt ended at this Unix time (in seconds) or later. */
   readonly endedSince: number;
   /** The end of the period. One-time jobs that are due from then on are left out. */
   readonly toMs: WallMs;
@@ -37,7 +37,7 @@ export interface AgendaJobs {
   readonly scheduled: readonly ScheduledJobs[];
   /** Enabled jobs that are started by other jobs. There are at most `agendaLimits.agendaPastJobs` of them. */
   readonly triggered: readonly JobName[];
-  /** The jobs whose latest executions ended most recently, at most `agendaLimits.agendaPastJobs`. */
+  /** The jobs whose latest attempts ended most recently, at most `agendaLimits.agendaPastJobs`. */
   readonly ended: readonly JobName[];
   /** Whether `ended` is incomplete, because there are more such jobs. */
   readonly isCut: boolean;

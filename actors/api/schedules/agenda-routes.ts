@@ -1,6 +1,6 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { flag, integer, moment, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
@@ -11,7 +11,7 @@ import { describeReason, pauseReasonOf } from '../../../src/state/runs/explanati
 import { isPause, type Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import { firstAllowedMs, openingsOf } from '../../../src/state/runs/timing/may-start.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
-import { durationMs, usualDurations } from '../runs/execution-texts.ts';
+import { durationMs, usualDurations } from '../runs/attempt-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
 import { nextAttempts } from '../runs/next-attempts.ts';
 import { runOf } from '../runs/run-members.ts';
@@ -187,7 +187,7 @@ function itemJson(
     read ?? (runStamp === undefined ? null : (services.state.run({ job: name, runStamp })?.executions.at(-1) ?? null));
   const isPlanned = planKey !== undefined;
   const past = run && {
-    execution: executionId(run.stamp, run.node),
+    execution: attemptIdOf(run.stamp, run.node),
     node: run.node,
     ...runOf(services, run),
     duration_ms: run.state.result === 'running' ? undefined : durationMs(run),

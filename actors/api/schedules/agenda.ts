@@ -17,7 +17,7 @@ import { countUpcoming, type UpcomingRef, upcomingRefs } from '../../../src/stat
 import { readPlannedMinutes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
 import { isRepetition, starterOf } from '../../../src/state/runs/runs.ts';
@@ -50,10 +50,10 @@ interface AgendaItem {
   readonly job: JobName;
   readonly atMs: WallMs;
   /**
-   * For a past run, an execution that is still running or, if there is none, the last one. Null if the run had no
-   * execution, or if its executions are no longer stored.
+   * For a past run, an attempt that is still running or, if there is none, the last one. Null if the run had no
+   * attempt, or if its attempts are no longer stored.
    */
-  readonly run: ExecutionRecord | null;
+  readonly run: AttemptRecord | null;
   /** The run, if its attempts have not been read. */
   readonly runStamp?: Stamp | undefined;
   /** What has requested a run that waits, and the time whose work it does. */
@@ -330,7 +330,7 @@ const NOTES_PER_SLICE = 500;
 
 /**
  * Returns the jobs that had skipped or missed runs since the start of the period. `AgendaJobs.ended` doesn't contain
- * these jobs if they had no executions in the period.
+ * these jobs if they had no attempts in the period.
  */
 function* notedJobs({ state }: Sources, { fromMs }: AgendaQuery): TimeSliced<ReadonlySet<JobName>> {
   const jobs = new Set<JobName>();
@@ -374,7 +374,7 @@ type AddPast = (state: AgendaState, reason: Reason | undefined, item: PastItem) 
 function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Found): void {
   const { state, rules } = sources;
   const { fromMs, toMs } = query;
-  const stored = state.runs(job.name, runLimits.executionsPerJob).filter(({ executions }) => executions.length > 0);
+  const stored = state.runs(job.name, runLimits.attemptsPerJob).filter(({ executions }) => executions.length > 0);
   /** The entries in which a due time of a frequent job was already counted. */
   const added = new Set<string>();
   const add: AddPast = (kind, reason, { runs = 1, ...item }) => {

@@ -15,7 +15,7 @@ import { nextRetries } from '../../../src/state/runs/planned/plan-lists.ts';
 import { firstPlannedTimes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { type Outlook, openingsOf, predictStart } from '../../../src/state/runs/timing/may-start.ts';
-import { startOf, usualDurations } from '../runs/execution-texts.ts';
+import { startOf, usualDurations } from '../runs/attempt-texts.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
 import { DueMinutes } from './due-minutes.ts';
@@ -229,7 +229,7 @@ export class ExpectedStarts {
     const period = { fromMs: plansFromMs(outlook, nowMs, nowMs), toMs };
     const startOfPlan = (atMs: WallMs): WallMs => plannedStartMs(outlook, atMs, nowMs);
     const times = firstPlannedTimes(state, state.get('jobIds', name) ?? '', period, limit).map(startOfPlan);
-    const retries = nextRetries(state, name, Math.min(limit, runLimits.executionsPerJob)).map(
+    const retries = nextRetries(state, name, Math.min(limit, runLimits.attemptsPerJob)).map(
       ({ runStamp, dueAtMs, node }): ExpectedStart => ({
         runStamp,
         atMs: startOfPlan(dueAtMs),

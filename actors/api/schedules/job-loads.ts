@@ -16,7 +16,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { maxNodesOf, selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import {
   findSlowdown,
   type JobDemand,
@@ -26,7 +26,7 @@ import {
   type Trend,
 } from '../../../src/state/schedules/planned-load.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
-import { durationMs, usualMs } from '../runs/execution-texts.ts';
+import { durationMs, usualMs } from '../runs/attempt-texts.ts';
 import type { Clock } from '../server/clock.ts';
 
 /** What is known about a job, in order to plan its runs. */
@@ -48,7 +48,7 @@ export interface JobLoad {
   readonly timing: { readonly timing: string; readonly name: string; readonly nextMs: WallMs } | null;
 }
 
-/** Number of executions from which the usual duration is computed. */
+/** Number of attempts from which the usual duration is computed. */
 const USUAL_RUNS = 5;
 /** The durations of shorter jobs hardly affect the load, so fewer of their runs are read. */
 const LONG_MS = 30_000;
@@ -57,7 +57,7 @@ const JOBS_PER_SLICE = 50;
 /** Number of names to read at a time when all jobs are read. */
 const NAMES_PER_READ = 1_000;
 
-type Reads = Pick<StateReads, 'job' | 'allNamesAfter' | 'latestExecutions' | 'untagged' | 'get' | 'scan'>;
+type Reads = Pick<StateReads, 'job' | 'allNamesAfter' | 'lastAttemptsOfJob' | 'untagged' | 'get' | 'scan'>;
 
 /**
  * The usual duration and the requirements of all jobs. Nothing is stored until the first request. After that, only changed
@@ -150,10 +150,10 @@ export class JobLoads {
   #loadOf(job: JobRecord, untagged: UntaggedRule): JobLoad {
     const { name, owner, schedule, timezone, pool } = job;
     const tags = neededTags(job);
-    const latest = this.#state.latestExecutions(name, USUAL_RUNS);
+    const latest = this.#state.lastAttemptsOfJob(name, USUAL_RUNS);
     const known = usualMs(latest);
     const usual = known === null ? 0 : Math.max(1, known);
-    const durations = usual < LONG_MS ? [] : durationsOf(this.#state.latestExecutions(name, TREND_RUNS));
+    const durations = usual < LONG_MS ? [] : durationsOf(this.#state.lastAttemptsOfJob(name, TREND_RUNS));
     // The only due time of the job has passed.
     const isOver = /@at |@after /.test(schedule) && job.next[0] === ZERO_INSTANT[0];
     // A paused schedule continues after a success, which can't be predicted.
@@ -176,8 +176,8 @@ export class JobLoads {
   }
 }
 
-const durationsOf = (executions: readonly ExecutionRecord[]): readonly number[] =>
-  executions.filter(({ state }) => state.result === 'success').map(durationMs);
+const durationsOf = (attempts: readonly AttemptRecord[]): readonly number[] =>
+  attempts.filter(({ state }) => state.result === 'success').map(durationMs);
 
 /** When a job usually starts and ends, seen from the start of its chain. */
 interface Place {

@@ -308,7 +308,7 @@ function selectChains({ chains, loads }: Forecast, caller: Caller | null, jobs: 
   return { movable, problems };
 }
 
-/** Sums of fractions can be slightly too large, which must not add an execution. */
+/** Sums of fractions can be slightly too large, which must not add an attempt. */
 const ROUNDING_ERROR = 1e-9;
 
 /** Returns the value of the busiest minute in each step, rounded up. */

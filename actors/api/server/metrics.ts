@@ -6,10 +6,10 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { problemKinds } from '../../../src/state/problems/cause-rows.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
-import type { Measurements } from '../../../src/state/runs/attempts/execution-result.ts';
+import type { Measurements } from '../../../src/state/runs/attempts/attempt-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { hasOpenPlans, type PlanBacklog, readPlanBacklogs } from '../../../src/state/runs/planned/plan-backlogs.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { readWaiting } from '../../../src/state/runs/storage/active-runs.ts';
@@ -20,7 +20,7 @@ import type { NodeCount } from '../jobs/nodes/node-counts.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { isRunning } from '../nodes/members.ts';
 import type { ProblemWithJobs } from '../problems/open-problems.ts';
-import { durationMs } from '../runs/execution-texts.ts';
+import { durationMs } from '../runs/attempt-texts.ts';
 import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
 import { route } from './route.ts';
@@ -274,42 +274,42 @@ function familyText({ name, type, help, samples }: Family): string {
   return familyHead(name, type, help) + samples.map(([labels, value]) => `${name}${labels} ${value}\n`).join('');
 }
 
-/** Number of jobs whose latest execution is read in one slice, which takes about a millisecond. */
+/** Number of jobs whose latest attempt is read in one slice, which takes about a millisecond. */
 const READ_JOBS = 50;
-/** The same for the search for the last failure, which reads more executions. */
+/** The same for the search for the last failure, which reads more attempts. */
 const SEARCHED_JOBS = 10;
 
 function* latestUsage(state: StateReads, jobs: readonly EndCounts[]): TimeSliced<JobFacts['usage']> {
   const found: (readonly [string, Usage])[] = [];
   for (const [index, { name }] of jobs.entries()) {
     if (index % READ_JOBS === READ_JOBS - 1) yield;
-    const ended = state.latestExecutions(name, 2).find(({ state }) => state.result !== 'running');
+    const ended = state.lastAttemptsOfJob(name, 2).find(({ state }) => state.result !== 'running');
     if (ended !== undefined) found.push([name, { ...ended.measured, durationMs: durationMs(ended) }]);
   }
   return found;
 }
 
-/** Alerts are about recent failures. Older ones aren't checked, because that would require reading many executions. */
+/** Alerts are about recent failures. Older ones aren't checked, because that would require reading many attempts. */
 const CHECKED_SECONDS = 3_600;
-/** The failed execution is usually among this number of latest executions. Otherwise, all are read. */
+/** The failed attempt is usually among this number of latest attempts. Otherwise, all are read. */
 const USUALLY_READ = 5;
 
 /**
- * Returns the last failed run of a job. The job itself only stores when an execution last ended without a success, even if
+ * Returns the last failed run of a job. The job itself only stores when an attempt last ended without a success, even if
  * it was stopped, or succeeded on another node. Null if no run has failed.
  */
 function findLastFailure(state: StateReads, job: EndedJob, nowMs: WallMs): EndedJob | null {
   if (nowMs / 1_000 - job.at > CHECKED_SECONDS) return job;
-  const endOf = ({ finishedAtNs }: ExecutionRecord): number => Math.floor(Number(finishedAtNs) / 1e9);
-  let latest: readonly ExecutionRecord[] = [];
-  for (const count of [USUALLY_READ, runLimits.executionsPerJob]) {
+  const endOf = ({ finishedAtNs }: AttemptRecord): number => Math.floor(Number(finishedAtNs) / 1e9);
+  let latest: readonly AttemptRecord[] = [];
+  for (const count of [USUALLY_READ, runLimits.attemptsPerJob]) {
     const runs = state.runs(job.name, count);
     latest = runs.flatMap(({ executions }) => executions);
     const failure = runs.findLast((run) => isFailedResult(run.result) && !isTrialRun(run));
     if (failure !== undefined) return { ...job, at: Math.max(...failure.executions.map(endOf)) };
   }
-  // If the execution is no longer stored, it isn't known whether the run has failed.
-  return latest.some((execution) => endOf(execution) === job.at) ? null : job;
+  // If the attempt is no longer stored, it isn't known whether the run has failed.
+  return latest.some((attempt) => endOf(attempt) === job.at) ? null : job;
 }
 
 function* lastFailures(state: StateReads, jobs: readonly EndedJob[], nowMs: WallMs): TimeSliced<readonly EndedJob[]> {

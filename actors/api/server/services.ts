@@ -1,4 +1,4 @@
-import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
+import { type AttemptId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { SecretKeys } from '../../../src/security/secret-keys.ts';
@@ -77,15 +77,15 @@ interface EventSource {
   connect(filter: EventFilter, from: EventId | null): WebSocketListener | null;
 }
 
-/** The live output of executions. */
+/** The live output of attempts. */
 interface OutputSource {
-  /** True if no further client can follow an execution, because there are too many already. */
+  /** True if no further client can follow an attempt, because there are too many already. */
   readonly isFull: boolean;
   /**
-   * Sends the output so far and everything that follows until the execution ends. Returns a function that stops this.
+   * Sends the output so far and everything that follows until the attempt ends. Returns a function that stops this.
    */
-  begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void;
-  stored(id: ExecutionId, offset: number, chunk: Uint8Array): void;
+  begin(job: JobName, id: AttemptId, options: FollowOptions, stream: AnswerStream): () => void;
+  stored(id: AttemptId, offset: number, chunk: Uint8Array): void;
 }
 
 /** A file of the web interface, uncompressed and in each available compression. */
@@ -149,7 +149,7 @@ export interface Services extends Clock {
   readonly webFiles: ReadonlyMap<string, WebFile>;
   /** Reads the days in a calendar file and passes them to `done`, but never before this function has returned. */
   readonly readCalendar: CalendarReader['read'];
-  /** Finds the whole output of an execution in S3-compatible storage. */
+  /** Finds the whole output of an attempt in S3-compatible storage. */
   readonly findStoredOutput: (query: StoredOutputQuery, done: (found: StoredOutput) => void) => void;
   /**
    * Whether this node refuses new jobs. This is not stored, so the node accepts jobs again after a restart, as in

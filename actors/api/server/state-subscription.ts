@@ -1,4 +1,4 @@
-import { type ExecutionId, type JobName, stamp } from '../../../src/common/units.ts';
+import { type AttemptId, type JobName, stamp } from '../../../src/common/units.ts';
 import { decodeChanges, type EncodedChange } from '../../../src/state/machine/change-messages.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { StateTextsChanged } from '../../state/protocol.ts';
@@ -7,7 +7,7 @@ import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { OutputFollowers } from '../outputs/followers.ts';
 import type { OpenProblems } from '../problems/open-problems.ts';
 import type { PreparedOutcomes } from '../runs/report/prepared-outcomes.ts';
-import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
+import type { AttemptWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
 
 interface StateSubscribers {
@@ -17,7 +17,7 @@ interface StateSubscribers {
   readonly problems: OpenProblems;
   readonly outcomes: PreparedOutcomes;
   readonly launches: RunWaiters;
-  readonly executions: ExecutionWaiters;
+  readonly executions: AttemptWaiters;
   readonly follows: OutputFollowers;
 }
 
@@ -60,8 +60,7 @@ export class StateSubscription {
     jobTexts.clear();
     problems.changesMissed();
     launches.recheck();
-    const runs = (name: JobName, id: ExecutionId): boolean =>
-      this.#state.execution(name, id)?.state.result === 'running';
+    const runs = (name: JobName, id: AttemptId): boolean => this.#state.execution(name, id)?.state.result === 'running';
     executions.recheck(runs);
     follows.recheck(runs);
   }
@@ -71,14 +70,14 @@ export class StateSubscription {
     if (change[0] === 'launchEnded') {
       const [, job, group] = change;
       launches.runEnded(job, stamp(BigInt(group)));
-    } else if (change[0] === 'executionEnded') {
+    } else if (change[0] === 'attemptEnded') {
       const [, , id] = change;
-      executions.executionEnded(id);
-      follows.executionEnded(id);
-    } else if (change[0] === 'executionDropped') {
+      executions.attemptEnded(id);
+      follows.attemptEnded(id);
+    } else if (change[0] === 'attemptDropped') {
       const [, , id] = change;
-      executions.executionEnded(id);
-      follows.executionEnded(id);
+      executions.attemptEnded(id);
+      follows.attemptEnded(id);
     } else if (change[0] === 'jobDeleted') {
       const [, job] = change;
       launches.jobDeleted(job);

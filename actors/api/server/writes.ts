@@ -1,5 +1,5 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { executionId, type Instant, type JobName, type Stamp } from '../../../src/common/units.ts';
+import { attemptIdOf, type Instant, type JobName, type Stamp } from '../../../src/common/units.ts';
 import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
@@ -11,9 +11,9 @@ import type { CommandResult, ImportRefusal } from '../../../src/state/machine/co
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ManualRun } from '../../../src/state/runs/attempts/node-messages.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import type { ProposalOutcome, Proposer } from '../../log/client.ts';
-import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
+import type { AttemptWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
 import { type Done, failure, type Result } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
@@ -72,7 +72,7 @@ export interface Writes {
    */
   setJob(job: SubmittedJob, times: SavedTimes, done: Done<null>, replaces?: JobRecord, source?: JobSource): void;
   /**
-   * Deletes a job and returns it. Unless its running executions are to be stopped, they continue, and are listed
+   * Deletes a job and returns it. Unless its running attempts are to be stopped, they continue, and are listed
    * until they end.
    */
   deleteJob(deletion: DeleteJob, done: Done<JobRecord>): void;
@@ -88,10 +88,10 @@ export interface Writes {
   /** Imports one batch of a backup. Returns the jobs that were refused. */
   importRecords(source: ImportSource, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void;
   /**
-   * Stops an execution. `done` is called when the stop request is committed or, with `awaitEnd`, when the execution has
+   * Stops an attempt. `done` is called when the stop request is committed or, with `awaitEnd`, when the attempt has
    * ended or its job was deleted. The returned function cancels waiting, but not the stop request.
    */
-  stop(execution: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void;
+  stop(attempt: AttemptRecord, awaitEnd: boolean, done: Done<null>): () => void;
   changeAccess(change: AccessChange, done: Done<null>): void;
   /** Makes any other change. `command` must be one that all servers support and that returns no result. */
   propose(command: Command, done: Done<null>): void;
@@ -132,7 +132,7 @@ export const toApiErrorCode = (reason: string): ApiErrorCode =>
 
 export interface CompletionWaiters {
   readonly launches: RunWaiters;
-  readonly executions: ExecutionWaiters;
+  readonly executions: AttemptWaiters;
 }
 
 interface SharedWrites {
@@ -149,7 +149,7 @@ export class ActorWrites<Message> implements Writes {
   readonly #proposer: Proposer;
   readonly #state: StateReads;
   readonly #waits: RunWaiters;
-  readonly #executionWaits: ExecutionWaiters;
+  readonly #attemptWaits: AttemptWaiters;
   readonly #lanes: WriteLanes;
   readonly #load: RequestLoad;
   /** Who makes the changes. Null for changes by the server itself. */
@@ -173,7 +173,7 @@ export class ActorWrites<Message> implements Writes {
     this.#proposer = proposer;
     this.#state = state;
     this.#waits = waits.launches;
-    this.#executionWaits = waits.executions;
+    this.#attemptWaits = waits.executions;
     this.#lanes = lanes;
     this.#load = load;
     this.#by = by ?? null;
@@ -185,7 +185,7 @@ export class ActorWrites<Message> implements Writes {
   }
 
   onBehalfOf(by: Requester, whenGone: (listener: () => void) => void, load = ownLoad): Writes {
-    const waits = { launches: this.#waits, executions: this.#executionWaits };
+    const waits = { launches: this.#waits, executions: this.#attemptWaits };
     const shared = { lanes: this.#lanes, load, by, whenGone };
     return new ActorWrites(this.#context, this.#proposer, this.#state, waits, shared);
   }
@@ -256,7 +256,7 @@ export class ActorWrites<Message> implements Writes {
     this.#giveUps?.push(giveUp);
   }
 
-  stop({ job, stamp, node }: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void {
+  stop({ job, stamp, node }: AttemptRecord, awaitEnd: boolean, done: Done<null>): () => void {
     let isGivenUp = false;
     let giveUp = (): void => {
       isGivenUp = true;
@@ -265,12 +265,12 @@ export class ActorWrites<Message> implements Writes {
     const nowNs = this.#context.wallNowNs();
     this.#proposer.propose({ type: 'stop', nowNs, job, stamp, node, ...this.#signature }, (outcome) => {
       const stopped = doneOf(outcome);
-      const id = executionId(stamp, node);
-      // The execution may have ended already. Its end is only reported once, so a request that only begins to wait now
+      const id = attemptIdOf(stamp, node);
+      // The attempt may have ended already. Its end is only reported once, so a request that only begins to wait now
       // would wait forever.
       const runs = this.#state.execution(job, id)?.state.result === 'running';
       if (!stopped.ok || !awaitEnd || !runs) done(stopped);
-      else if (!isGivenUp) giveUp = this.#executionWaits.begin(job, id, () => done(stopped));
+      else if (!isGivenUp) giveUp = this.#attemptWaits.begin(job, id, () => done(stopped));
     });
     return () => giveUp();
   }
@@ -290,7 +290,7 @@ export class ActorWrites<Message> implements Writes {
   }
 
   #hasTooManyWaits(done: Done<never>): boolean {
-    if (this.#waits.size + this.#executionWaits.size < limits.maxRunWaiters) return false;
+    if (this.#waits.size + this.#attemptWaits.size < limits.maxRunWaiters) return false;
     done(failure('overloaded', 'Too many requests are waiting for the end of a run.'));
     return true;
   }

@@ -45,7 +45,7 @@ export function awaitedNodes(
 
 /**
  * Returns until when work waits for an absent node. For a scheduled run, the job's `catchup` setting limits the
- * delay after the due time. All other work was already accepted: retries, manual runs, and executions that had to wait
+ * delay after the due time. All other work was already accepted: retries, manual runs, and attempts that had to wait
  * for capacity or for other runs. It must survive a restart of its node, however long it has waited before. So it waits
  * for at least the default time, beginning now.
  */
@@ -80,7 +80,7 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
     // A new leader doesn't know which launches gave up their capacity, but these still name the node that they had.
     const wasAccepted = work.waits !== null || hasGivenUpCapacity || (work.node !== null && needsItsNode !== true);
     if (awaited === null || wasAccepted) continue;
-    // A run on several nodes has several executions.
+    // A run on several nodes has several attempts.
     const groups = latest.get(work.job) ?? new Set();
     latest.set(work.job, groups);
     if (groups.size < (late?.cap ?? scheduleLimits.catchupCap)) groups.add(work.runStamp);
@@ -105,7 +105,7 @@ export class RunsWithoutNodes {
   readonly #nodes: Nodes;
   /** Jobs with work that has waited for an offline node, although it may have ended since then. */
   readonly #jobs = new Set<JobName>();
-  /** Those of them of which an execution has ended since the last `retryIdle`. */
+  /** Those of them of which an attempt has ended since the last `retryIdle`. */
   readonly #progressed = new Set<JobName>();
 
   constructor(work: WaitingWork, stored: StoredRuns, nodes: Nodes) {
@@ -173,8 +173,8 @@ export class RunsWithoutNodes {
     return [...runs.values()].flatMap((run) => this.#restOf(run));
   }
 
-  /** Called when an execution has ended. Work that waits for offline nodes may now be all that is left of its run. */
-  executionEnded(job: JobName): void {
+  /** Called when an attempt has ended. Work that waits for offline nodes may now be all that is left of its run. */
+  attemptEnded(job: JobName): void {
     if (this.#jobs.has(job)) this.#progressed.add(job);
   }
 

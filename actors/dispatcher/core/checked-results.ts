@@ -1,11 +1,11 @@
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { storedOutput } from '../../../src/state/outputs/outputs.ts';
-import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
+import { detailsOf } from '../../../src/state/runs/attempts/attempt-result.ts';
 import type { FinishedWork } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 
 export const limits = {
-  /** Maximum length of the reason why an execution outside of the nodes makes no progress. */
+  /** Maximum length of the reason why an attempt outside of the nodes makes no progress. */
   waitingForCharacters: 4_096,
   /** Maximum size of the details of a result, such as its values and its error line. Nodes send far less. */
   resultDetailsBytes: 256 << 10,
@@ -26,7 +26,7 @@ export const checkedProgress = (progress: OutsideProgress): OutsideProgress => (
   waitingFor: progress.waitingFor.slice(0, limits.waitingForCharacters),
 });
 
-/** The leader retains the latest piece of output of each running execution, so its size must be limited. */
+/** The leader retains the latest piece of output of each running attempt, so its size must be limited. */
 export const checkedChunk = (chunk: Uint8Array): Uint8Array =>
   chunk.length <= outputLimits.liveOutputBytes ? chunk : Uint8Array.from(chunk.subarray(-outputLimits.liveOutputBytes));
 

@@ -1,9 +1,9 @@
 import { assert } from '../../../src/common/assert.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
+  attemptIdOf,
   earliestOf,
-  executionId,
   type MonoMs,
   monoMs,
   type NodeName,
@@ -21,13 +21,13 @@ import { noNode } from '../../../src/state/inbound/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
-import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
+import { readableBy } from '../../../src/state/runs/attempts/attempt-result.ts';
 import { lostWithKeeper } from '../../../src/state/runs/attempts/endings.ts';
-import { readableBy } from '../../../src/state/runs/attempts/execution-result.ts';
 import type {
   FinishedWork,
   LeaseRenewal,
@@ -59,24 +59,16 @@ import {
 import { Handovers } from './handovers.ts';
 import { HostHolds } from './host-holds.ts';
 import { KeptSlots } from './kept-slots.ts';
-import { startOfLost } from './lost-executions.ts';
+import { startOfLost } from './lost-attempts.ts';
 import { isOutbound, Nodes } from './nodes.ts';
-import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
+import { giveUpTimeoutMs, judgeReport, Leases, OpenAttempts, rolledBack } from './open-attempts.ts';
 import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
 import { ReportRequests, limits as reportLimits } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
 import { StartWindow } from './start-window.ts';
 import { StopPace } from './stop-pace.ts';
-import type {
-  CheckedRefusal,
-  DueWanted,
-  Effect,
-  InitialState,
-  OpenExecution,
-  RunRequest,
-  StoredRuns,
-} from './types.ts';
+import type { CheckedRefusal, DueWanted, Effect, InitialState, OpenAttempt, RunRequest, StoredRuns } from './types.ts';
 import { isUrgentResult } from './urgent-results.ts';
 
 export const limits = {
@@ -103,21 +95,21 @@ const unwatchedReason = 'may still run: no node was available that could stop it
  * Runs jobs on the nodes of the cluster ("workers"). Only the dispatcher of the leader is active.
  *
  * 1. The scheduler reports due launches. `Placement` chooses nodes for them and proposes a `launch` command.
- * 2. Once the command is committed, the state lists the executions as open. Only then is the start sent to the node,
+ * 2. Once the command is committed, the state lists the attempts as open. Only then is the start sent to the node,
  *    and repeated until the node acknowledges it. So every later leader knows what may be running.
  * 3. The node reports the end. Processors handle the output, and a `finish` command records the end. Once that is
- *    committed, the node may forget the execution.
+ *    committed, the node may forget the attempt.
  *
- * A new leader reads the open executions from the state and asks each worker for a report (`attach`). The report shows
- * which executions run, which never started, and which are lost (`judgeReport`). The new leader needs no other
+ * A new leader reads the open attempts from the state and asks each worker for a report (`attach`). The report shows
+ * which attempts run, which never started, and which are lost (`judgeReport`). The new leader needs no other
  * information about earlier ones.
  *
  * These failures shaped the protocol:
- * - A node restarts: executions that never began are assigned to its new process (`epoch`). Running executions count as
+ * - A node restarts: attempts that never began are assigned to its new process (`epoch`). Running attempts count as
  *   lost, unless it takes them over from a keeper. `Handovers` covers a restart that the node has announced.
- * - A node goes silent: when its lease expires, its executions count as lost. Otherwise they would be listed as running
+ * - A node goes silent: when its lease expires, its attempts count as lost. Otherwise they would be listed as running
  *   forever. If it returns with them, they are reopened here, and their results correct the record. `KeptSlots` has the
- *   exception. An execution whose start was never sent waits for a node again.
+ *   exception. An attempt whose start was never sent waits for a node again.
  * - A node fails, but its job runs outside of the node, for example as a Kubernetes Job. Then another node watches it.
  * - The servers were restored from old data, and would repeat runs that are missing in this data: see `RollbackCheck`.
  */
@@ -129,7 +121,7 @@ export class DispatcherCore {
   readonly #nodes: Nodes;
   readonly #requests: ReportRequests;
   readonly #placement: Placement;
-  readonly #executions: OpenExecutions;
+  readonly #attempts: OpenAttempts;
   readonly #window = new StartWindow();
   readonly #stopPace = new StopPace();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
@@ -148,18 +140,18 @@ export class DispatcherCore {
   readonly #rollback: RollbackCheck;
   /** When to check next whether runs outside of the nodes need another node that watches them. */
   #watchersDueMs = monoMs(0);
-  readonly #isFollowed: (id: ExecutionId) => boolean;
+  readonly #isFollowed: (id: AttemptId) => boolean;
   #term: Term | null = null;
 
   /**
-   * `storedBytes`: maximum number of output bytes that are stored for an execution. Its node may retain more for
-   * processors. `isFollowed`: whether a client follows the output of an execution.
+   * `storedBytes`: maximum number of output bytes that are stored for an attempt. Its node may retain more for
+   * processors. `isFollowed`: whether a client follows the output of an attempt.
    */
   constructor(
     chooser: Chooser,
     storedBytes: number,
     stored: StoredRuns,
-    isFollowed: (id: ExecutionId) => boolean = () => false,
+    isFollowed: (id: AttemptId) => boolean = () => false,
     zones: ZoneRules = inUtc,
   ) {
     this.#isFollowed = isFollowed;
@@ -168,10 +160,10 @@ export class DispatcherCore {
     this.#storedBytes = storedBytes;
     this.#nodes = new Nodes(chooser);
     this.#requests = new ReportRequests(this.#nodes);
-    this.#executions = new OpenExecutions(this.#nodes);
+    this.#attempts = new OpenAttempts(this.#nodes);
     this.#handovers = new Handovers(this.#nodes, this.#proposals);
     this.#leases = new Leases(this.#nodes, this.#handovers.holdsLease);
-    this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
+    this.#keptSlots = new KeptSlots(this.#nodes, this.#attempts, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
     this.#holds = new HostHolds(this.#proposals, chooser, stored);
     this.#placement = new Placement(this.#nodes, this.#proposals, stored, this.#holds, zones);
@@ -213,7 +205,7 @@ export class DispatcherCore {
 
   #forget(): void {
     this.#requests.isTakingOver = false;
-    this.#executions.clear();
+    this.#attempts.clear();
     this.#window.clear();
     this.#stopPace.clear();
     this.#keptSlots.clear();
@@ -294,47 +286,47 @@ export class DispatcherCore {
   changed(now: Now, changes: readonly Change[], out: Effect[]): void {
     if (this.#term === null) return;
     this.#placement.plans.stateChanged(changes);
-    const ended = new Map<NodeName, ExecutionId[]>();
-    if (changes.some(({ type }) => type === 'jobSet' || type === 'executionStopping')) this.hurryResults(now);
+    const ended = new Map<NodeName, AttemptId[]>();
+    if (changes.some(({ type }) => type === 'jobSet' || type === 'attemptStopping')) this.hurryResults(now);
     for (const change of changes) {
-      if (change.type === 'executionOpened') this.#opened(now, change.start, out);
+      if (change.type === 'attemptOpened') this.#opened(now, change.start, out);
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
       else if (change.type === 'workSetAside') this.#placement.workPlaced(now, change.stamp);
-      else if (change.type === 'executionEnded') {
+      else if (change.type === 'attemptEnded') {
         this.#stopPace.ended(change.id);
-        const node = this.#executions.ended(change.id, change.outcome);
+        const node = this.#attempts.ended(change.id, change.outcome);
         if (node !== null) addTo(ended, node, change.id);
-        this.#placement.executionEnded(now, change.job);
-      } else if (change.type === 'executionDetached' || (change.type === 'executionDropped' && change.isReturned)) {
-        const node = this.#executions.ended(change.id, 'success');
+        this.#placement.attemptEnded(now, change.job);
+      } else if (change.type === 'attemptDetached' || (change.type === 'attemptDropped' && change.isReturned)) {
+        const node = this.#attempts.ended(change.id, 'success');
         if (node !== null) addTo(ended, node, change.id);
-        this.#placement.executionEnded(now, change.job);
+        this.#placement.attemptEnded(now, change.job);
       } else if (change.type === 'launchEnded') {
         this.#placement.runEnded(now, change.job);
         // If the run never started, it may have occupied capacity of its job while it waited for a pool or a node.
         // Another run can now use this capacity.
-        if (change.status === '') this.#placement.executionEnded(now, change.job);
+        if (change.status === '') this.#placement.attemptEnded(now, change.job);
       } else if (change.type === 'jobSet') this.#placement.jobSet(now, change.schedule.name);
-      else if (change.type === 'executionStopping') this.#stopping(now, change, out);
-      else if (change.type === 'executionDropped') this.#executions.drop(change.id);
+      else if (change.type === 'attemptStopping') this.#stopping(now, change, out);
+      else if (change.type === 'attemptDropped') this.#attempts.drop(change.id);
       else if (change.type === 'jobRenamed') {
-        this.#executions.jobRenamed(change.name, change.to);
+        this.#attempts.jobRenamed(change.name, change.to);
         this.#placement.jobRenamed(change.name, change.to);
       } else this.#placement.changed(now, change);
     }
     for (const [node, ids] of ended) out.push({ type: 'acknowledgeEnds', node, ids });
   }
 
-  /** Compares the report of a worker with the executions that the state lists as open on it. */
+  /** Compares the report of a worker with the attempts that the state lists as open on it. */
   reported(now: Now, report: WorkerReport, out: Effect[]): void {
     const node = this.#nodes.of(report.node);
     if (this.#term === null || node.worker?.epoch !== report.epoch) return;
     node.refusal = null;
     node.decidedRefusal = null;
     this.#leases.renewed(now.monoMs, report.node);
-    this.#rollback.compare(now, report.node, report.seen, (id) => this.#executions.get(id)?.isRecordedLost === false);
+    this.#rollback.compare(now, report.node, report.seen, (id) => this.#attempts.get(id)?.isRecordedLost === false);
     if (this.#rollback.isOldCopy) {
-      // The state is an old copy, so executions that it lists as open may have ended after the copy was made. The
+      // The state is an old copy, so attempts that it lists as open may have ended after the copy was made. The
       // leader of the next term decides about them, because by then the rollback is recorded.
       this.#raiseTerm(now, out);
       return;
@@ -346,20 +338,20 @@ export class DispatcherCore {
     this.#takeWatched(report, out);
     this.#resumeLost(now, report, out);
     const judge = judgeReport(report, (stamp) => this.#rollback.isUnknown(stamp));
-    const unwatched: OpenExecution[] = [];
-    for (const execution of [...this.#executions.on(report.node)]) {
-      const verdict = judge(execution);
-      if (verdict.type === 'send' || verdict.type === 'again') this.#placement.startsLate(now, execution.start.job);
-      if (verdict.type === 'runs') this.#runs(now, execution, out);
-      else if (verdict.type === 'send') this.#send(now, execution, out);
-      else if (verdict.type === 'again') this.#reassign(now, execution, report.epoch);
-      else if (verdict.type === 'watch') unwatched.push(execution);
-      else if (verdict.type === 'lost') this.#lost(now, execution, verdict.startedAtNs, verdict.why, verdict.written);
+    const unwatched: OpenAttempt[] = [];
+    for (const attempt of [...this.#attempts.on(report.node)]) {
+      const verdict = judge(attempt);
+      if (verdict.type === 'send' || verdict.type === 'again') this.#placement.startsLate(now, attempt.start.job);
+      if (verdict.type === 'runs') this.#runs(now, attempt, out);
+      else if (verdict.type === 'send') this.#send(now, attempt, out);
+      else if (verdict.type === 'again') this.#reassign(now, attempt, report.epoch);
+      else if (verdict.type === 'watch') unwatched.push(attempt);
+      else if (verdict.type === 'lost') this.#lost(now, attempt, verdict.startedAtNs, verdict.why, verdict.written);
     }
-    for (const execution of unwatched) this.#send(now, this.#executions.move(execution, report), out);
-    // Some interrupted executions are not open in the state, for example because their job was deleted. Their ends are
+    for (const attempt of unwatched) this.#send(now, this.#attempts.move(attempt, report), out);
+    // Some interrupted attempts are not open in the state, for example because their job was deleted. Their ends are
     // acknowledged, because the worker would otherwise report them forever.
-    const ids = report.interrupted.map((item) => item.id).filter((id) => !this.#executions.interrupted(id));
+    const ids = report.interrupted.map((item) => item.id).filter((id) => !this.#attempts.interrupted(id));
     if (ids.length > 0) out.push({ type: 'acknowledgeEnds', node: report.node, ids });
   }
 
@@ -426,7 +418,7 @@ export class DispatcherCore {
   }
 
   /**
-   * Called when the log contains the record of the rollback. Executions up to `stamp` may have run without a record.
+   * Called when the log contains the record of the rollback. Attempts up to `stamp` may have run without a record.
    * `stamp` is null if the stamp counter has already been raised.
    */
   #rollbackNoted(now: Now, stamp: Stamp | null, out: Effect[]): void {
@@ -442,7 +434,7 @@ export class DispatcherCore {
   }
 
   /**
-   * Handles a request of a node to renew its lease, which covers all its executions. Ignores requests of an earlier
+   * Handles a request of a node to renew its lease, which covers all its attempts. Ignores requests of an earlier
    * process of the node.
    */
   renewed(now: Now, renewal: LeaseRenewal, out: Effect[]): void {
@@ -460,10 +452,10 @@ export class DispatcherCore {
     this.#endless.renewed(renewal, node === this.#handovers.onlyServer, out);
     this.#handovers.renewed(now, renewal, out);
     this.#grant(now, renewal, out);
-    for (const execution of awaitsStarts === true ? this.#executions.on(node) : [])
-      if (execution.phase === 'starting' && execution.sentAtMs !== null) this.#send(now, execution, out);
+    for (const attempt of awaitsStarts === true ? this.#attempts.on(node) : [])
+      if (attempt.phase === 'starting' && attempt.sentAtMs !== null) this.#send(now, attempt, out);
     const items = outside.flatMap(({ id, progress }) => {
-      const start = this.#executions.get(id)?.start;
+      const start = this.#attempts.get(id)?.start;
       return start?.node === node ? changedProgress(this.#stored, start, checkedProgress(progress)) : [];
     });
     this.#noteProgress(items, out);
@@ -490,68 +482,68 @@ export class DispatcherCore {
     });
   }
 
-  /** The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease. */
+  /** The outcome is ignored, because nodes repeat the progress of their attempts with each renewal of their lease. */
   #noteProgress(items: readonly ProgressItem[], out: Effect[]): void {
     if (items.length > 0) this.#proposals.propose({ type: 'noteProgress', items }, out);
   }
 
-  startAcknowledged(now: Now, id: ExecutionId, startedAtNs: WallNs): void {
-    const execution = this.#executions.get(id);
-    if (execution === undefined || execution.phase !== 'starting') return;
-    this.#window.responded(now.monoMs, execution.start.node);
-    this.#executions.advance(execution, 'running');
-    execution.startedAtNs = startedAtNs;
+  startAcknowledged(now: Now, id: AttemptId, startedAtNs: WallNs): void {
+    const attempt = this.#attempts.get(id);
+    if (attempt === undefined || attempt.phase !== 'starting') return;
+    this.#window.responded(now.monoMs, attempt.start.node);
+    this.#attempts.advance(attempt, 'running');
+    attempt.startedAtNs = startedAtNs;
   }
 
-  /** Returns the data that a node needs to start this execution. Undefined if the execution is not open. */
-  openStart(id: ExecutionId): ExecutionStart | undefined {
-    return this.#executions.get(id)?.start;
+  /** Returns the data that a node needs to start this attempt. Undefined if the attempt is not open. */
+  openStart(id: AttemptId): AttemptStart | undefined {
+    return this.#attempts.get(id)?.start;
   }
 
-  outputArrived(id: ExecutionId, chunk: Uint8Array): void {
-    const execution = this.#executions.get(id);
-    if (execution !== undefined) execution.latestOutput = checkedChunk(chunk);
+  outputArrived(id: AttemptId, chunk: Uint8Array): void {
+    const attempt = this.#attempts.get(id);
+    if (attempt !== undefined) attempt.latestOutput = checkedChunk(chunk);
   }
 
-  /** Called when a worker reports the end of an execution. The worker repeats its report until the end is committed. */
+  /** Called when a worker reports the end of an attempt. The worker repeats its report until the end is committed. */
   finished(now: Now, reported: FinishedWork, out: Effect[]): void {
     if (this.#term === null) return;
     const finished = checkedResult(reported);
-    const execution = this.#executions.get(finished.id) ?? this.#reopenFinished(now, finished);
+    const attempt = this.#attempts.get(finished.id) ?? this.#reopenFinished(now, finished);
     // That an application has accepted the call says nothing about its result.
-    if (execution?.isRecordedLost === true && finished.resultWithinMs !== undefined) this.#executions.drop(finished.id);
-    if (execution === undefined || this.#executions.get(finished.id) === undefined) {
+    if (attempt?.isRecordedLost === true && finished.resultWithinMs !== undefined) this.#attempts.drop(finished.id);
+    if (attempt === undefined || this.#attempts.get(finished.id) === undefined) {
       this.#finishedLate(now, finished, out);
       return;
     }
-    if (execution.phase === 'ending') return;
-    const { begunAtNs, host } = execution;
+    if (attempt.phase === 'ending') return;
+    const { begunAtNs, host } = attempt;
     const durationMs = Math.max(0, Number(finished.finishedAtNs - finished.startedAtNs) / 1e6);
-    if (host !== undefined) this.#nodes.of(execution.start.node).load.callEnded(host, durationMs, now.monoMs);
-    if (host !== undefined) this.#holds.callEnded(now, host, execution.start, finished, out);
-    this.#executions.advance(execution, 'ending');
+    if (host !== undefined) this.#nodes.of(attempt.start.node).load.callEnded(host, durationMs, now.monoMs);
+    if (host !== undefined) this.#holds.callEnded(now, host, attempt.start, finished, out);
+    this.#attempts.advance(attempt, 'ending');
     const ended = begunAtNs === null ? finished : { ...finished, startedAtNs: begunAtNs };
-    execution.ended = ended;
-    if (execution.start.processors === null || finished.resultWithinMs !== undefined || finished.isReturned === true)
+    attempt.ended = ended;
+    if (attempt.start.processors === null || finished.resultWithinMs !== undefined || finished.isReturned === true)
       this.processed(now, finished.id, finished.output);
-    else out.push({ type: 'process', start: execution.start, finished: ended });
+    else out.push({ type: 'process', start: attempt.start, finished: ended });
   }
 
-  #reopenFinished(now: Now, { id, job }: FinishedWork): OpenExecution | undefined {
+  #reopenFinished(now: Now, { id, job }: FinishedWork): OpenAttempt | undefined {
     const start = job === null ? undefined : startOfLost(this.#stored, job, id);
     return start && this.#reopen(now, start);
   }
 
-  #reopen(now: Now, start: ExecutionStart): OpenExecution {
-    const execution = this.#add(now, start, true);
-    execution.isRecordedLost = true;
-    return execution;
+  #reopen(now: Now, start: AttemptStart): OpenAttempt {
+    const attempt = this.#add(now, start, true);
+    attempt.isRecordedLost = true;
+    return attempt;
   }
 
-  /** If a node returns with running executions that count as lost, users can see and stop them again. */
+  /** If a node returns with running attempts that count as lost, users can see and stop them again. */
   #resumeLost(now: Now, { node, running, runningJobs = [] }: WorkerReport, out: Effect[]): void {
     const starts = running.flatMap((id, at) => {
-      const job = nodeOf(id) === node && this.#executions.get(id) === undefined ? runningJobs[at] : undefined;
+      const job = nodeOf(id) === node && this.#attempts.get(id) === undefined ? runningJobs[at] : undefined;
       const start = job !== undefined && isJobName(job) ? startOfLost(this.#stored, job, id) : undefined;
       return start === undefined || runsOutsideNodes(start) ? [] : [start];
     });
@@ -563,15 +555,15 @@ export class DispatcherCore {
   /** Called when late results are committed. Their nodes may now forget them. */
   #lateResultsRecorded(items: readonly FinishItem[], out: Effect[]): void {
     for (const { stamp, node, outcome } of items) {
-      const id = executionId(stamp, node);
-      if (outcome === 'lost' || this.#executions.get(id)?.isRecordedLost !== true) continue;
-      this.#executions.drop(id);
+      const id = attemptIdOf(stamp, node);
+      if (outcome === 'lost' || this.#attempts.get(id)?.isRecordedLost !== true) continue;
+      this.#attempts.drop(id);
       out.push({ type: 'acknowledgeEnds', node, ids: [id] });
     }
   }
 
   /**
-   * Called when a node reports the end of an execution that can't be reopened. If it was lost and its job was deleted,
+   * Called when a node reports the end of an attempt that can't be reopened. If it was lost and its job was deleted,
    * the history still gets its result. Otherwise the end is already recorded and only needs to be acknowledged.
    */
   #finishedLate(now: Now, finished: FinishedWork, out: Effect[]): void {
@@ -584,25 +576,25 @@ export class DispatcherCore {
       for (const node of this.#findWatchers(nodeOf(id))) out.push({ type: 'acknowledgeEnds', node, ids: [id] });
   }
 
-  /** Called when the job's processors have returned the output to store for this execution. */
-  processed(now: Now, id: ExecutionId, output: Uint8Array, failedProcessor?: string): void {
-    const execution = this.#executions.get(id);
-    if (execution === undefined || execution.ended === null) return;
-    const plain = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
-    const item = failedProcessor === undefined ? plain : withFailedProcessor(plain, execution.ended, failedProcessor);
-    const { job, node } = execution.start;
+  /** Called when the job's processors have returned the output to store for this attempt. */
+  processed(now: Now, id: AttemptId, output: Uint8Array, failedProcessor?: string): void {
+    const attempt = this.#attempts.get(id);
+    if (attempt === undefined || attempt.ended === null) return;
+    const plain = createFinishItem(attempt, attempt.ended, output, now, this.#chooser, this.#storedBytes);
+    const item = failedProcessor === undefined ? plain : withFailedProcessor(plain, attempt.ended, failedProcessor);
+    const { job, node } = attempt.start;
     const { worker, isStopping } = this.#nodes.of(node);
-    const isUrgent = isUrgentResult(execution.start, item, {
+    const isUrgent = isUrgentResult(attempt.start, item, {
       hasQueuedWork: this.#placement.hasQueuedWork(job),
       isNodeWaiting: isStopping || worker?.maxExecutions !== undefined,
       isFollowed: this.#isFollowed(id),
     });
     const compressed = compressOutput(item.output);
     const proposed = compressed === null ? item : withFields(item, compressed);
-    this.#ends.add(now.monoMs, readableBy(this.#level, proposed), isUrgent || execution.isRecordedLost);
-    execution.ended = null;
+    this.#ends.add(now.monoMs, readableBy(this.#level, proposed), isUrgent || attempt.isRecordedLost);
+    attempt.ended = null;
     // The slot of a limited node is only free when the result is recorded, so the next run would have to wait again.
-    if (execution.start.limited === true && worker?.maxExecutions === undefined)
+    if (attempt.start.limited === true && worker?.maxExecutions === undefined)
       this.#placement.resultCollected(now, job);
   }
 
@@ -617,7 +609,7 @@ export class DispatcherCore {
 
   /** Called when the `processor` actor has restarted. It has lost its pending requests, so they are sent again. */
   processorStarted(out: Effect[]): void {
-    for (const { start, ended } of this.#executions.values()) {
+    for (const { start, ended } of this.#attempts.values()) {
       if (ended !== null) out.push({ type: 'process', start, finished: ended });
     }
   }
@@ -664,7 +656,7 @@ export class DispatcherCore {
       this.#proposals.propose({ type: 'reassign', nowNs: now.wallNs, items }, out);
     }
     this.#nodes.tick(now.monoMs);
-    if (this.#executions.findSilentNodes(now.monoMs)) this.#placement.nodesChanged(now.monoMs);
+    if (this.#attempts.findSilentNodes(now.monoMs)) this.#placement.nodesChanged(now.monoMs);
     this.#replaceWatchers(now, out);
     this.#placement.isPaused = this.#isPaused;
     const before = out.length;
@@ -672,12 +664,10 @@ export class DispatcherCore {
     // The results come first, so that a job isn't skipped because of a run that has already ended.
     out.splice(before, 0, ...this.#proposeEnds(now, out.length > before));
     this.#requests.askQueued(now.monoMs, this.#term, out);
-    for (const execution of this.#window.takeDue(now.monoMs, this.#executions.size))
-      this.#sendHeld(now, execution, out);
-    for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
-    const heldStops = this.#stopPace.takeDue(now.monoMs).flatMap((id) => this.#executions.get(id) ?? []);
-    for (const execution of [...heldStops, ...this.#executions.findDueStops(now.monoMs)])
-      this.#stop(now, execution, out);
+    for (const attempt of this.#window.takeDue(now.monoMs, this.#attempts.size)) this.#sendHeld(now, attempt, out);
+    for (const attempt of this.#attempts.takeUnacknowledged(now.monoMs)) this.#send(now, attempt, out);
+    const heldStops = this.#stopPace.takeDue(now.monoMs).flatMap((id) => this.#attempts.get(id) ?? []);
+    for (const attempt of [...heldStops, ...this.#attempts.findDueStops(now.monoMs)]) this.#stop(now, attempt, out);
   }
 
   #proposeEnds(now: Now, canShareWrite: boolean): readonly Effect[] {
@@ -702,87 +692,87 @@ export class DispatcherCore {
       this.#reassignments.dueMs,
       this.#window.nextDeadline(),
       this.#stopPace.nextDeadline(),
-      this.#executions.nextResendMs(),
-      this.#executions.size === 0 ? null : this.#leases.nextDeadline(),
-      this.#executions.nextRestopMs(),
+      this.#attempts.nextResendMs(),
+      this.#attempts.size === 0 ? null : this.#leases.nextDeadline(),
+      this.#attempts.nextRestopMs(),
       this.#requests.nextDeadline(),
       this.#handovers.nextDeadline(),
-      this.#executions.outside.size === 0 ? null : this.#watchersDueMs,
+      this.#attempts.outside.size === 0 ? null : this.#watchersDueMs,
     ]);
   }
 
-  *running(): Iterable<Readonly<OpenExecution>> {
-    for (const execution of this.#executions.values())
-      if (execution.phase === 'running' && !execution.isRecordedLost) yield execution;
+  *running(): Iterable<Readonly<OpenAttempt>> {
+    for (const attempt of this.#attempts.values())
+      if (attempt.phase === 'running' && !attempt.isRecordedLost) yield attempt;
   }
 
   check(): void {
-    assert(this.#term !== null || this.#executions.size === 0, 'only a leader may track executions');
-    this.#executions.check();
+    assert(this.#term !== null || this.#attempts.size === 0, 'only a leader may track executions');
+    this.#attempts.check();
     this.#placement.check();
   }
 
   /**
-   * Called when the state lists a new open execution. If the node restarts before it has started the execution, the
-   * execution is assigned to its new process, and this is called a second time.
+   * Called when the state lists a new open attempt. If the node restarts before it has started the attempt, the
+   * attempt is assigned to its new process, and this is called a second time.
    */
-  #opened(now: Now, start: ExecutionStart, out: Effect[]): void {
-    const known = this.#executions.get(start.id);
+  #opened(now: Now, start: AttemptStart, out: Effect[]): void {
+    const known = this.#attempts.get(start.id);
     if (known !== undefined && known.start.epoch >= start.epoch) return;
     this.#rollback.allotted(start.stamp);
     if (start.node === noNode) return;
     this.#placement.workPlaced(now, start.stamp);
-    const execution = this.#add(now, start, false);
+    const attempt = this.#add(now, start, false);
     const { worker } = this.#nodes.of(start.node);
-    // If the node restarted before the assignment was committed, the execution must be assigned to its new process.
-    if (worker !== null && worker.epoch > start.epoch) this.#reassign(now, execution, worker.epoch);
-    else if (this.#mustWaitForTurn(now, execution)) execution.isHeld = true;
-    else this.#send(now, execution, out);
+    // If the node restarted before the assignment was committed, the attempt must be assigned to its new process.
+    if (worker !== null && worker.epoch > start.epoch) this.#reassign(now, attempt, worker.epoch);
+    else if (this.#mustWaitForTurn(now, attempt)) attempt.isHeld = true;
+    else this.#send(now, attempt, out);
   }
 
   /** Other nodes have their own connections, and a node that hasn't reported gets its starts with its report. */
-  #mustWaitForTurn(now: Now, execution: OpenExecution): boolean {
-    const { node, epoch } = execution.start;
-    return this.#isOutbound(node) && this.#nodes.follows(node, epoch) && !this.#window.admit(now.monoMs, execution);
+  #mustWaitForTurn(now: Now, attempt: OpenAttempt): boolean {
+    const { node, epoch } = attempt.start;
+    return this.#isOutbound(node) && this.#nodes.follows(node, epoch) && !this.#window.admit(now.monoMs, attempt);
   }
 
   #isOutbound(node: NodeName): boolean {
     return isOutbound(this.#nodes.of(node));
   }
 
-  /** While the execution was held, it may have ended, or a report of its node may have settled it. */
-  #sendHeld(now: Now, execution: OpenExecution, out: Effect[]): void {
-    execution.isHeld = false;
-    execution.leasedAtMs = this.#leases.awakeMs(now.monoMs);
-    const isOpen = this.#executions.get(execution.start.id) === execution;
-    const isUnsent = execution.phase === 'starting' && !execution.isPossiblySent && execution.reassignedEpoch === null;
-    if (isOpen && isUnsent) this.#send(now, execution, out);
+  /** While the attempt was held, it may have ended, or a report of its node may have settled it. */
+  #sendHeld(now: Now, attempt: OpenAttempt, out: Effect[]): void {
+    attempt.isHeld = false;
+    attempt.leasedAtMs = this.#leases.awakeMs(now.monoMs);
+    const isOpen = this.#attempts.get(attempt.start.id) === attempt;
+    const isUnsent = attempt.phase === 'starting' && !attempt.isPossiblySent && attempt.reassignedEpoch === null;
+    if (isOpen && isUnsent) this.#send(now, attempt, out);
   }
 
-  #add(now: Now, start: ExecutionStart, isPossiblySent: boolean): OpenExecution {
+  #add(now: Now, start: AttemptStart, isPossiblySent: boolean): OpenAttempt {
     const host = calledHost(this.#stored, hostOf(start), start);
-    return this.#executions.add(start, host, isPossiblySent, this.#leases.awakeMs(now.monoMs));
+    return this.#attempts.add(start, host, isPossiblySent, this.#leases.awakeMs(now.monoMs));
   }
 
   /**
-   * Sends the start message, but only to workers that have reported, because the report may show that the execution has
+   * Sends the start message, but only to workers that have reported, because the report may show that the attempt has
    * already started.
    */
-  #send(now: Now, execution: OpenExecution, out: Effect[]): void {
-    const { node, epoch } = execution.start;
+  #send(now: Now, attempt: OpenAttempt, out: Effect[]): void {
+    const { node, epoch } = attempt.start;
     if (this.#term === null || !this.#nodes.follows(node, epoch)) {
-      this.#executions.unsent(execution);
+      this.#attempts.unsent(attempt);
       return;
     }
-    const start = this.#takesBack(execution)
-      ? withFields(execution.start, { mayReturn: true })
-      : withEarlierStart(this.#stored, execution);
-    this.#executions.sent(execution, now.monoMs);
+    const start = this.#takesBack(attempt)
+      ? withFields(attempt.start, { mayReturn: true })
+      : withEarlierStart(this.#stored, attempt);
+    this.#attempts.sent(attempt, now.monoMs);
     out.push({ type: 'start', node, term: this.#term, start });
   }
 
   /** Whether the node may return a call. A user who has requested the run may be following this very attempt. */
-  #takesBack({ host, start }: OpenExecution): boolean {
+  #takesBack({ host, start }: OpenAttempt): boolean {
     if (host === undefined) return false;
     return (
       start.cause !== 'manual' ||
@@ -790,68 +780,68 @@ export class DispatcherCore {
     );
   }
 
-  #runs(now: Now, execution: OpenExecution, out: Effect[]): void {
-    this.#executions.advance(execution, 'running');
-    this.#noteProgress(this.#keptSlots.confirm(execution), out);
-    if (execution.start.stop !== null) this.#stop(now, execution, out);
+  #runs(now: Now, attempt: OpenAttempt, out: Effect[]): void {
+    this.#attempts.advance(attempt, 'running');
+    this.#noteProgress(this.#keptSlots.confirm(attempt), out);
+    if (attempt.start.stop !== null) this.#stop(now, attempt, out);
   }
 
-  #stopping(now: Now, change: Extract<Change, { type: 'executionStopping' }>, out: Effect[]): void {
-    const execution = this.#executions.get(change.id);
-    if (execution === undefined) {
-      // The execution has already ended, and its retry was cancelled. Another run can now use the capacity of the retry.
-      this.#placement.executionEnded(now, change.job);
+  #stopping(now: Now, change: Extract<Change, { type: 'attemptStopping' }>, out: Effect[]): void {
+    const attempt = this.#attempts.get(change.id);
+    if (attempt === undefined) {
+      // The attempt has already ended, and its retry was cancelled. Another run can now use the capacity of the retry.
+      this.#placement.attemptEnded(now, change.job);
       return;
     }
-    execution.start = { ...execution.start, stop: change.reason };
-    this.#stop(now, execution, out);
+    attempt.start = { ...attempt.start, stop: change.reason };
+    this.#stop(now, attempt, out);
   }
 
   /**
-   * Asks the node to stop the execution if the node may already have received the start message. Otherwise, the start
+   * Asks the node to stop the attempt if the node may already have received the start message. Otherwise, the start
    * message will contain the request to stop.
    */
-  #stop(now: Now, execution: OpenExecution, out: Effect[]): void {
-    const { id, node, epoch, stop: reason } = execution.start;
-    if (reason === null || execution.phase === 'ending') return;
-    // A later process of the node may have taken over a running execution.
-    const current = execution.phase === 'running' ? this.#nodes.of(node).worker?.epoch : undefined;
+  #stop(now: Now, attempt: OpenAttempt, out: Effect[]): void {
+    const { id, node, epoch, stop: reason } = attempt.start;
+    if (reason === null || attempt.phase === 'ending') return;
+    // A later process of the node may have taken over a running attempt.
+    const current = attempt.phase === 'running' ? this.#nodes.of(node).worker?.epoch : undefined;
     const isThere = this.#nodes.follows(node, current ?? epoch);
-    const mayHaveArrived = execution.phase === 'running' || execution.sentAtMs !== null;
+    const mayHaveArrived = attempt.phase === 'running' || attempt.sentAtMs !== null;
     const isSent = isThere && mayHaveArrived && (!this.#isOutbound(node) || this.#stopPace.admit(now.monoMs, id));
-    this.#executions.stopSent(execution, isSent ? now.monoMs : null);
+    this.#attempts.stopSent(attempt, isSent ? now.monoMs : null);
     if (isSent) out.push({ type: 'stopExecution', node, id, reason });
   }
 
-  #reassign(now: Now, execution: OpenExecution, epoch: Worker['epoch']): void {
-    const { job, stamp, node } = execution.start;
-    execution.reassignedEpoch = epoch;
+  #reassign(now: Now, attempt: OpenAttempt, epoch: Worker['epoch']): void {
+    const { job, stamp, node } = attempt.start;
+    attempt.reassignedEpoch = epoch;
     this.#reassignments.add(now.monoMs, { job, stamp, node, epoch });
   }
 
-  /** The node of an execution, and the other nodes that may have watched it if it runs outside of the nodes. */
+  /** The node of an attempt, and the other nodes that may have watched it if it runs outside of the nodes. */
   #findWatchers(node: NodeName): readonly NodeName[] {
     const watchers = this.#nodes.reportedWith(kubernetesTag, 'on');
     return [node, ...watchers.map(({ name }) => name).filter((name) => name !== node)];
   }
 
   /**
-   * Called when a node reports its executions. An earlier leader may have let it watch runs of other nodes. If another
+   * Called when a node reports its attempts. An earlier leader may have let it watch runs of other nodes. If another
    * node already watches such a run for this leader, or if the run has ended, the reporting node must stop doing so.
    */
   #takeWatched({ node, epoch, running, finished }: WorkerReport, out: Effect[]): void {
-    const surplus: ExecutionId[] = [];
+    const surplus: AttemptId[] = [];
     // An outbound agent could otherwise claim any such run, and be sent its secrets.
     const mayClaim = !this.#isOutbound(node);
     for (const id of [...running, ...finished]) {
-      const execution = this.#executions.get(id);
-      const watcher = execution?.start.node ?? nodeOf(id);
-      if (watcher === node || (execution !== undefined && !runsOutsideNodes(execution.start))) continue;
-      if (execution === undefined || this.#nodes.of(watcher).status === 'reported' || !mayClaim) surplus.push(id);
-      else this.#executions.move(execution, { node, epoch });
+      const attempt = this.#attempts.get(id);
+      const watcher = attempt?.start.node ?? nodeOf(id);
+      if (watcher === node || (attempt !== undefined && !runsOutsideNodes(attempt.start))) continue;
+      if (attempt === undefined || this.#nodes.of(watcher).status === 'reported' || !mayClaim) surplus.push(id);
+      else this.#attempts.move(attempt, { node, epoch });
     }
     if (surplus.length === 0) return;
-    const ended = surplus.filter((id) => this.#executions.get(id) === undefined);
+    const ended = surplus.filter((id) => this.#attempts.get(id) === undefined);
     // If the node has the result of a run that has already ended, it may now remove the traces of the run.
     out.push({ type: 'acknowledgeEnds', node, ids: ended }, { type: 'stopWatching', node, ids: surplus });
   }
@@ -859,76 +849,76 @@ export class DispatcherCore {
   /** Lets other nodes watch the runs outside of the nodes whose own node has failed or is shutting down. */
   #replaceWatchers(now: Now, out: Effect[]): void {
     // An old copy of the state may list runs as open that have already ended. They must not begin again.
-    if (this.#executions.outside.size === 0 || now.monoMs < this.#watchersDueMs || this.#rollback.isInDoubt) return;
+    if (this.#attempts.outside.size === 0 || now.monoMs < this.#watchersDueMs || this.#rollback.isInDoubt) return;
     this.#watchersDueMs = monoMs(now.monoMs + limits.watcherCheckMs);
     const awakeMs = this.#leases.awakeMs(now.monoMs);
-    for (const execution of [...this.#executions.outside]) {
-      const { start, phase, leasedAtMs } = execution;
+    for (const attempt of [...this.#attempts.outside]) {
+      const { start, phase, leasedAtMs } = attempt;
       // After an election, the nodes need some time to report.
       const isNew = awakeMs - leasedAtMs < nodeLimits.leaseRenewMs;
       if (phase === 'ending' || isNew || this.#nodes.available(start.node) !== undefined) continue;
       if (this.#rollback.isUnknown(start.stamp)) {
-        this.#lost(now, execution, execution.startedAtNs, rolledBack);
+        this.#lost(now, attempt, attempt.startedAtNs, rolledBack);
         continue;
       }
       const tags = neededTags(this.#stored.job(start.job) ?? { ...start, tags: null });
       const [target] = this.#nodes.choose(tags, () => 0, null, true, 1);
-      if (target !== undefined) this.#send(now, this.#executions.move(execution, target), out);
-      else if (start.stop !== null) this.#lost(now, execution, execution.startedAtNs, unwatchedReason);
+      if (target !== undefined) this.#send(now, this.#attempts.move(attempt, target), out);
+      else if (start.stop !== null) this.#lost(now, attempt, attempt.startedAtNs, unwatchedReason);
     }
   }
 
-  #lost(now: Now, execution: OpenExecution, startedAtNs: WallNs, why: string, written?: WrittenOutput): void {
-    if (execution.isRecordedLost) {
-      this.#executions.drop(execution.start.id);
+  #lost(now: Now, attempt: OpenAttempt, startedAtNs: WallNs, why: string, written?: WrittenOutput): void {
+    if (attempt.isRecordedLost) {
+      this.#attempts.drop(attempt.start.id);
       return;
     }
-    this.#executions.advance(execution, 'ending');
-    const loss = lossOf(execution, startedAtNs, why, now);
-    const explained = why === lostWithKeeper ? withDeadKeeper(loss, execution.start.node) : loss;
-    this.#ends.add(now.monoMs, withOutputSoFar(explained, execution, written));
+    this.#attempts.advance(attempt, 'ending');
+    const loss = lossOf(attempt, startedAtNs, why, now);
+    const explained = why === lostWithKeeper ? withDeadKeeper(loss, attempt.start.node) : loss;
+    this.#ends.add(now.monoMs, withOutputSoFar(explained, attempt, written));
   }
 
   /** Whether the concurrency of the job is limited, but its node doesn't stop it for lack of contact. */
-  #keepsSlot({ keepsSlot, exclusive, limited, node }: ExecutionStart): boolean {
+  #keepsSlot({ keepsSlot, exclusive, limited, node }: AttemptStart): boolean {
     return keepsSlot === true || ((exclusive || limited === true) && this.#endless.mayBeHeld(node));
   }
 
   /**
-   * An execution whose start was never sent can't be running. But if its node is connected and doesn't report, the work
+   * An attempt whose start was never sent can't be running. But if its node is connected and doesn't report, the work
    * would be assigned to that node again and again, and nobody would be told.
    */
-  #mayWaitAgain({ isPossiblySent, start }: OpenExecution): boolean {
+  #mayWaitAgain({ isPossiblySent, start }: OpenAttempt): boolean {
     if (isPossiblySent) return false;
     return !this.#nodes.withholdsReport(start.node, reportLimits.unreportedNodeWarningDelayMs);
   }
 
   /** The state only records the loss if the work can't wait any more, for example because somebody has stopped it. */
-  #waitAgain(now: Now, execution: OpenExecution): void {
-    this.#executions.advance(execution, 'ending');
-    const loss = lossOf(execution, execution.startedAtNs, unsentReason, now);
+  #waitAgain(now: Now, attempt: OpenAttempt): void {
+    this.#attempts.advance(attempt, 'ending');
+    const loss = lossOf(attempt, attempt.startedAtNs, unsentReason, now);
     this.#ends.add(now.monoMs, { ...loss, isReturned: true });
   }
 
-  /** Records executions as lost if their node has not renewed its lease in time. */
+  /** Records attempts as lost if their node has not renewed its lease in time. */
   #expireLeases(now: Now, out: Effect[]): void {
     // After an absence, the keeper needs time to stop the jobs.
     for (const node of this.#handovers.takeExpired(now.monoMs, out)) this.#leases.renewed(now.monoMs, node);
-    const silent = new Map<NodeName, ExecutionId[]>();
-    const ended = this.#leases.takeExpired(now.monoMs, this.#executions.values(), out);
-    const unsent = new Set(ended.filter((execution) => this.#mayWaitAgain(execution)));
-    for (const execution of unsent) this.#waitAgain(now, execution);
-    const expired = ended.filter((execution) => !unsent.has(execution));
+    const silent = new Map<NodeName, AttemptId[]>();
+    const ended = this.#leases.takeExpired(now.monoMs, this.#attempts.values(), out);
+    const unsent = new Set(ended.filter((attempt) => this.#mayWaitAgain(attempt)));
+    for (const attempt of unsent) this.#waitAgain(now, attempt);
+    const expired = ended.filter((attempt) => !unsent.has(attempt));
     for (const { start } of expired) this.#unheardNodes.add(start.node);
     const kept = expired.filter(({ start }) => this.#keepsSlot(start));
     this.#noteProgress(
-      kept.flatMap((execution) => this.#keptSlots.keep(execution)),
+      kept.flatMap((attempt) => this.#keptSlots.keep(attempt)),
       out,
     );
     const released = this.#keptSlots.takeReleased(now.monoMs - this.#beganAtMs);
-    for (const execution of [...expired.filter(({ start }) => !this.#keepsSlot(start)), ...released]) {
-      const { id, node } = execution.start;
-      this.#lost(now, execution, execution.startedAtNs, unresponsiveReason);
+    for (const attempt of [...expired.filter(({ start }) => !this.#keepsSlot(start)), ...released]) {
+      const { id, node } = attempt.start;
+      this.#lost(now, attempt, attempt.startedAtNs, unresponsiveReason);
       addTo(silent, node, id);
     }
     for (const [node, ids] of silent) out.push({ type: 'giveUp', node, ids });

@@ -1,6 +1,6 @@
 import { joinTail } from '../../../src/common/tail-buffer.ts';
 import { type Now, nodeOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
@@ -12,19 +12,19 @@ import {
   storedOutput,
 } from '../../../src/state/outputs/outputs.ts';
 import { quotableOutput, relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
+import { detailsOf } from '../../../src/state/runs/attempts/attempt-result.ts';
 import type { Ending } from '../../../src/state/runs/attempts/endings.ts';
 import { deadKeeperKey, plainEnding } from '../../../src/state/runs/attempts/endings.ts';
-import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
 import type { FinishedWork, WrittenOutput } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { noRetry } from '../../../src/state/runs/launch/launch-rules.ts';
-import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, StopReason } from '../../../src/state/runs/records.ts';
 import { retryAt, retryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
-import type { OpenExecution } from './types.ts';
+import type { OpenAttempt } from './types.ts';
 
-/** Creates the log item that records how an execution ended. `output` is what the job's processors returned. */
+/** Creates the log item that records how an attempt ended. `output` is what the job's processors returned. */
 export function createFinishItem(
-  { start }: Pick<OpenExecution, 'start'>,
+  { start }: Pick<OpenAttempt, 'start'>,
   finished: FinishedWork,
   output: Uint8Array,
   now: Now,
@@ -90,11 +90,11 @@ function endingAfterProcessors(job: string, { ending, success }: FinishedWork, o
 }
 
 /**
- * Creates the log item that adds the real end to a lost execution whose job was deleted, so that nothing stores its
+ * Creates the log item that adds the real end to a lost attempt whose job was deleted, so that nothing stores its
  * output.
  */
 export function annotationOf(
-  { job, stamp, node }: ExecutionRecord,
+  { job, stamp, node }: AttemptRecord,
   { startedAtNs, finishedAtNs, success }: FinishedWork,
   now: Now,
 ): FinishItem {
@@ -112,7 +112,7 @@ export function annotationOf(
 }
 
 function nextAttemptAt(
-  { attempt, retry }: ExecutionStart,
+  { attempt, retry }: AttemptStart,
   { startedAtNs, finishedAtNs, success, retryDelayMs = 0 }: FinishedWork,
   nowMs: WallMs,
   chooser: Chooser,
@@ -124,8 +124,8 @@ function nextAttemptAt(
   return wallMs(Math.max(usualMs, nowMs + retryDelayMs));
 }
 
-/** Creates the log item that records an execution as lost, because nobody can find out how it ended. */
-export function lossOf({ start }: OpenExecution, startedAtNs: WallNs, why: string, now: Now): FinishItem {
+/** Creates the log item that records an attempt as lost, because nobody can find out how it ended. */
+export function lossOf({ start }: OpenAttempt, startedAtNs: WallNs, why: string, now: Now): FinishItem {
   return {
     job: start.job,
     stamp: start.stamp,
@@ -146,8 +146,8 @@ export function withDeadKeeper(loss: FinishItem, node: string): FinishItem {
   return loss.ending === undefined ? loss : { ...loss, ending: { ...loss.ending, cause, key: deadKeeperKey(node) } };
 }
 
-/** Adds what a lost execution had written. A job's processors decide what is stored, but they get no lost attempts. */
-export function withOutputSoFar(loss: FinishItem, { start }: OpenExecution, written?: WrittenOutput): FinishItem {
+/** Adds what a lost attempt had written. A job's processors decide what is stored, but they get no lost attempts. */
+export function withOutputSoFar(loss: FinishItem, { start }: OpenAttempt, written?: WrittenOutput): FinishItem {
   if (written === undefined || Object.keys(start.processors ?? {}).length > 0) return loss;
   const error = loss.ending?.error ?? '';
   const closing = closingLine(`${error}, so this output is incomplete`, written.output);

@@ -16,7 +16,7 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { PendingProposals } from './batching.ts';
-import type { Effect, OpenExecution, StoredRuns, WaitingWorkInput } from './types.ts';
+import type { Effect, OpenAttempt, StoredRuns, WaitingWorkInput } from './types.ts';
 
 export const limits = {
   /** Longest time for which the calls for a host wait at once. */
@@ -78,7 +78,7 @@ export class HostHolds {
   callEnded(
     now: Now,
     host: string,
-    { job, stamp, runStamp }: OpenExecution['start'],
+    { job, stamp, runStamp }: OpenAttempt['start'],
     end: FinishedWork,
     out: Effect[],
   ): void {

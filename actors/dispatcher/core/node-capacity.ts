@@ -7,7 +7,7 @@ import { startKindOf } from './node-load.ts';
 import type { Nodes } from './nodes.ts';
 
 export const limits = {
-  /** Maximum number of HTTP calls that a node was handed and hasn't started yet. The same applies to all other executions. */
+  /** Maximum number of HTTP calls that a node was handed and hasn't started yet. The same applies to all other attempts. */
   startsPerNode: 128,
   /**
    * Besides those in progress, a node gets as many calls for a host as it completes in this time. It covers the round
@@ -28,7 +28,7 @@ export interface Queues {
 /** A probe passes the hold of its host, and all that waits. */
 export const probeQueues: Queues = { hasNodeQueue: () => false, hasHostQueue: () => false };
 
-/** A node, and the host that an execution calls from there. */
+/** A node, and the host that an attempt calls from there. */
 interface Reservation {
   readonly node: NodeName;
   readonly host: string | undefined;
@@ -36,8 +36,8 @@ interface Reservation {
 
 /**
  * The one rule for bursts: a node only gets what it can start now, plus a small reserve. The rest waits in the state,
- * where it survives failures. Three things limit a node: its `--max-executions`, how fast it starts executions, and its
- * connections to each host. Executions count from the moment they are chosen, before their proposal is committed.
+ * where it survives failures. Three things limit a node: its `--max-executions`, how fast it starts attempts, and its
+ * connections to each host. Attempts count from the moment they are chosen, before their proposal is committed.
  */
 export class NodeCapacity {
   readonly #nodes: Nodes;
@@ -51,7 +51,7 @@ export class NodeCapacity {
     this.#nodes = nodes;
   }
 
-  /** How many more executions of this kind the node can take. A failed node has no limit, so that its work moves on. */
+  /** How many more attempts of this kind the node can take. A failed node has no limit, so that its work moves on. */
   freeSlots(name: NodeName, host: string | undefined): number {
     const worker = this.#nodes.available(name);
     if (worker === undefined) return Number.POSITIVE_INFINITY;

@@ -1,8 +1,8 @@
 import { assert } from '../../../src/common/assert.ts';
 import type { MonoMs } from '../../../src/common/units.ts';
-import type { OpenExecution } from './types.ts';
+import type { OpenAttempt } from './types.ts';
 
-/** Calls and other executions are counted separately, so that neither kind has to wait for the other. */
+/** Calls and other attempts are counted separately, so that neither kind has to wait for the other. */
 export type StartKind = 'call' | 'other';
 
 export const startKindOf = (host: string | undefined): StartKind => (host === undefined ? 'other' : 'call');
@@ -27,7 +27,7 @@ export class NodeLoad {
   readonly #starting: Record<StartKind, number> = { call: 0, other: 0 };
   readonly #hosts = new Map<string, HostLoad>();
 
-  /** Number of executions whose start the node hasn't acknowledged. */
+  /** Number of attempts whose start the node hasn't acknowledged. */
   starting(kind: StartKind): number {
     return this.#starting[kind];
   }
@@ -42,8 +42,8 @@ export class NodeLoad {
     return load === undefined || nowMs - load.measuredAtMs > MEASUREMENT_MS ? null : load.durationMs;
   }
 
-  /** Adds or removes an execution that is in this phase. */
-  count(host: string | undefined, phase: OpenExecution['phase'], by: 1 | -1): void {
+  /** Adds or removes an attempt that is in this phase. */
+  count(host: string | undefined, phase: OpenAttempt['phase'], by: 1 | -1): void {
     if (phase === 'starting') this.#starting[startKindOf(host)] += by;
     if (host === undefined || phase === 'ending') return;
     const load = this.#hosts.get(host) ?? { calls: 0, durationMs: 0, measuredAtMs: Number.NEGATIVE_INFINITY };

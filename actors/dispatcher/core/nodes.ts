@@ -43,10 +43,10 @@ export interface NodeRecord {
    * - `reported`: the node follows this leader, and can be sent work.
    * - `refusing`: the node follows another leader of this cluster.
    * - `foreign`: the node belongs to another cluster. It gets no work, and no work waits for it. The other cluster may
-   *   have launched the same job for the same time on this node, and both executions would have the same ID.
+   *   have launched the same job for the same time on this node, and both attempts would have the same ID.
    */
   status: 'unreported' | 'reported' | 'refusing' | 'foreign';
-  /** True if the process is shutting down. It then finishes its executions and gets no new ones. */
+  /** True if the process is shutting down. It then finishes its attempts and gets no new ones. */
   isStopping: boolean;
   /** The node has waited for its jobs during a shutdown. Work may wait for it until then, however late that makes it. */
   excusedUntilMs: number;
@@ -54,7 +54,7 @@ export interface NodeRecord {
   handover: { readonly epoch: Epoch; readonly untilMs: number } | null;
   /** The node's latest request for a lease in this term. */
   renewal: LeaseRenewal | null;
-  /** True if the node may not start new executions. It continues its running ones. */
+  /** True if the node may not start new attempts. It continues its running ones. */
   isCordoned: boolean;
   link: 'unknown' | 'up' | 'lost';
   /** When the node first had a link after its latest report. Null if it hasn't had one, or needn't report. */
@@ -79,11 +79,11 @@ export interface NodeRecord {
   refusal: CheckedRefusal | null;
   /** The latest refusal for which the node had decided whom to follow. */
   decidedRefusal: CheckedRefusal | null;
-  /** Number of open executions. */
+  /** Number of open attempts. */
   openCount: number;
   /** How many of them have ended, although their results aren't recorded yet. */
   endingCount: number;
-  /** Number of executions that are proposed but not committed yet. */
+  /** Number of attempts that are proposed but not committed yet. */
   reservedCount: number;
   readonly load: NodeLoad;
   /** How often pending proposals of `round_robin` jobs use the node. */
@@ -436,7 +436,7 @@ export class Nodes {
 
   /**
    * Adds nodes that are away for a handover, if the job needs more nodes than `chosen`. Their next processes get the
-   * executions, as after any restart.
+   * attempts, as after any restart.
    */
   withHandingOver(chosen: readonly Target[], tags: StringMap | null, name: NodeName | null): readonly Target[] {
     const missing = (name === null ? selectorOf(tags).maxNodes(this.untagged) : 1) - chosen.length;

@@ -12,13 +12,13 @@ import type { NodeRequest, StoredRuns } from './types.ts';
  */
 export class PlacementRules {
   readonly #nodes: Nodes;
-  readonly #stored: Pick<StoredRuns, 'get' | 'job' | 'executionsOfRun'>;
+  readonly #stored: Pick<StoredRuns, 'get' | 'job' | 'attemptsByRun'>;
   /** The node that each `round_robin` job used last. */
   readonly #last = new Map<JobName, NodeName>();
   /** The node that was last chosen for any `round_robin` job. A new job begins after it. */
   #latest: NodeName | undefined;
 
-  constructor(nodes: Nodes, stored: Pick<StoredRuns, 'get' | 'job' | 'executionsOfRun'>) {
+  constructor(nodes: Nodes, stored: Pick<StoredRuns, 'get' | 'job' | 'attemptsByRun'>) {
     this.#nodes = nodes;
     this.#stored = stored;
   }
@@ -49,7 +49,7 @@ export class PlacementRules {
     const job = this.#stored.job(name);
     if (job === undefined || !isCommandForAnyNode(job, untagged)) return undefined;
     const runStamp = job.latestRun === 0n ? job.oldestOpenRun : job.latestRun;
-    const node = this.#stored.executionsOfRun({ job: name, runStamp }).at(-1)?.node;
+    const node = this.#stored.attemptsByRun({ job: name, runStamp }).at(-1)?.node;
     return node !== undefined && this.#nodes.isReadyFor(node, tags) ? node : undefined;
   }
 

@@ -296,8 +296,8 @@ export class Placement {
     return this.#queued.hasJobQueue(job);
   }
 
-  executionEnded(now: Now, job: JobName): void {
-    this.#heldUp.executionEnded(job);
+  attemptEnded(now: Now, job: JobName): void {
+    this.#heldUp.attemptEnded(job);
     this.#wakeNextOf(now, job, ['job']);
   }
 
@@ -821,7 +821,7 @@ export class Placement {
    */
   #rankForRetry(work: UnplacedWork, host: string | undefined): (worker: Worker) => number {
     const failed = new Map<NodeName, number>();
-    for (const { node, attempt, state } of this.#stored.executionsOfRun(work))
+    for (const { node, attempt, state } of this.#stored.attemptsByRun(work))
       if (state.result === 'failed' || state.result === 'lost')
         failed.set(node, Math.max(attempt, failed.get(node) ?? 0));
     return (worker) => {

@@ -120,7 +120,7 @@ export class PlanLaunches {
     this.#hasChanged = true;
     for (const change of this.#full.size === 0 ? [] : changes) {
       if (change.type === 'jobDeleted' || change.type === 'jobRenamed') this.#full.delete(change.name);
-      if (change.type !== 'launchEnded' && change.type !== 'executionEnded') continue;
+      if (change.type !== 'launchEnded' && change.type !== 'attemptEnded') continue;
       const due = this.#full.get(change.job);
       this.#full.delete(change.job);
       if (due !== undefined && !this.#due.has(due.jobId)) this.#due.set(due.jobId, due);

@@ -1,5 +1,5 @@
 import {
-  type ExecutionId,
+  type AttemptId,
   type MonoMs,
   monoMs,
   type NodeName,
@@ -47,8 +47,8 @@ function latest(...stamps: readonly bigint[]): Stamp {
  * old copy. Then:
  *
  * 1. Due launches are paused.
- * 2. A rollback record is committed. It contains the stamp up to which executions may have run without a record. Such
- *    executions count as lost.
+ * 2. A rollback record is committed. It contains the stamp up to which attempts may have run without a record. Such
+ *    attempts count as lost.
  * 3. The leader starts an election with a term above all terms that nodes have followed, since they refuse lower ones.
  *
  * Nodes may also refuse because another leader of the same cluster is still alive. While they do, nothing is launched.
@@ -139,7 +139,7 @@ export class RollbackCheck {
    * everything that earlier leaders launched. Terms alone don't reveal an old copy, because a restored cluster soon
    * reaches higher terms again.
    */
-  compare(now: Now, node: NodeName, seen: SeenState | undefined, isOpen: (id: ExecutionId) => boolean): void {
+  compare(now: Now, node: NodeName, seen: SeenState | undefined, isOpen: (id: AttemptId) => boolean): void {
     if (this.#ownTerm !== null) this.#witnesses.followed(node, this.#ownTerm, seen);
     if (seen === undefined || this.#compared.has(node)) return;
     this.#compared.add(node);
@@ -208,8 +208,8 @@ export class RollbackCheck {
     return !isDistant(now, lastStamp) && lastStamp > this.#past.lastStamp && !this.isUnknown(lastStamp);
   }
 
-  /** Whether an earlier leader can have acknowledged the end of this execution to the node. */
-  #mayLackEnd(node: NodeName, id: ExecutionId): boolean {
+  /** Whether an earlier leader can have acknowledged the end of this attempt to the node. */
+  #mayLackEnd(node: NodeName, id: AttemptId): boolean {
     return nodeOf(id) === node && stampOf(id) <= this.#past.lastStamp && !this.isUnknown(stampOf(id));
   }
 

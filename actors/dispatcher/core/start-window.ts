@@ -1,7 +1,7 @@
 import { Fifo } from '../../../src/common/fifo.ts';
 import { type JobName, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
-import type { OpenExecution } from './types.ts';
+import type { OpenAttempt } from './types.ts';
 
 export const limits = {
   /**
@@ -35,7 +35,7 @@ export class StartWindow {
   #size: number = limits.startingAgents;
   #fastestResponseMs = Number.POSITIVE_INFINITY;
   /** The starts for one agent leave together, so that they keep their order. */
-  readonly #held = new Map<NodeName, OpenExecution[]>();
+  readonly #held = new Map<NodeName, OpenAttempt[]>();
   /** The agents for which each job has held starts. The first job has the next turn. */
   readonly #turns = new Map<JobName, Fifo<NodeName>>();
   #movedAtMs = monoMs(0);
@@ -44,15 +44,15 @@ export class StartWindow {
   #pausedUntilMs = monoMs(0);
 
   /** Returns true if the start may be sent now. Otherwise, `takeDue` returns it later. */
-  admit(nowMs: MonoMs, execution: OpenExecution): boolean {
-    const { node, job } = execution.start;
+  admit(nowMs: MonoMs, attempt: OpenAttempt): boolean {
+    const { node, job } = attempt.start;
     if (this.#underWay.has(node)) return true;
     if (!this.#held.has(node) && !this.#turns.has(jobOfInstance(job)) && this.#hasRoom) {
       this.#enter(nowMs, node);
       return true;
     }
     const held = this.#held.get(node) ?? [];
-    held.push(execution);
+    held.push(attempt);
     this.#held.set(node, held);
     this.#awaitTurn(jobOfInstance(job), node);
     return false;
@@ -80,8 +80,8 @@ export class StartWindow {
     }
   }
 
-  /** Returns the held executions whose turn has come. `openCount` includes the held ones. */
-  takeDue(nowMs: MonoMs, openCount: number): readonly OpenExecution[] {
+  /** Returns the held attempts whose turn has come. `openCount` includes the held ones. */
+  takeDue(nowMs: MonoMs, openCount: number): readonly OpenAttempt[] {
     if (nowMs >= this.#movedAtMs + limits.silentAgentsMs) this.#passOverSilent();
     const load = (openCount - this.#held.size) / limits.attemptsForPauses;
     if (this.#round !== null && !this.#underWay.has(this.#round.lastNode)) {
@@ -90,7 +90,7 @@ export class StartWindow {
       this.#round = null;
     }
     if (this.#round !== null || nowMs < this.#pausedUntilMs) return [];
-    const due: OpenExecution[] = [];
+    const due: OpenAttempt[] = [];
     while (this.#hasRoom) {
       const node = this.#takeTurn();
       if (node === undefined) break;

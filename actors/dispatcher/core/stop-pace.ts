@@ -1,4 +1,4 @@
-import { type ExecutionId, type MonoMs, monoMs } from '../../../src/common/units.ts';
+import { type AttemptId, type MonoMs, monoMs } from '../../../src/common/units.ts';
 
 export const limits = {
   /** Maximum number of attempts on outbound agents that were just asked to stop, and whose ends aren't recorded yet. */
@@ -13,11 +13,11 @@ export const limits = {
  */
 export class StopPace {
   /** When each request was sent, oldest first. */
-  readonly #underWay = new Map<ExecutionId, MonoMs>();
-  readonly #held = new Set<ExecutionId>();
+  readonly #underWay = new Map<AttemptId, MonoMs>();
+  readonly #held = new Set<AttemptId>();
 
   /** Returns true if the request may be sent now. Otherwise, `takeDue` returns the attempt later. */
-  admit(nowMs: MonoMs, id: ExecutionId): boolean {
+  admit(nowMs: MonoMs, id: AttemptId): boolean {
     if (this.#underWay.has(id)) return true;
     if (this.#held.size > 0 || !this.#hasRoom) {
       this.#held.add(id);
@@ -27,17 +27,17 @@ export class StopPace {
     return true;
   }
 
-  ended(id: ExecutionId): void {
+  ended(id: AttemptId): void {
     this.#underWay.delete(id);
     this.#held.delete(id);
   }
 
-  takeDue(nowMs: MonoMs): readonly ExecutionId[] {
+  takeDue(nowMs: MonoMs): readonly AttemptId[] {
     for (const [id, sentAtMs] of this.#underWay) {
       if (nowMs < sentAtMs + limits.stoppingMs) break;
       this.#underWay.delete(id);
     }
-    const due: ExecutionId[] = [];
+    const due: AttemptId[] = [];
     for (const id of this.#held) {
       if (!this.#hasRoom) break;
       this.#held.delete(id);

@@ -1,5 +1,5 @@
-import type { Epoch, ExecutionId, MonoMs, NodeName, Stamp, Term, WallMs, WallNs } from '../../../src/common/units.ts';
-import type { Change, ExecutionStart, PlacementWish } from '../../../src/state/machine/changes.ts';
+import type { AttemptId, Epoch, MonoMs, NodeName, Stamp, Term, WallMs, WallNs } from '../../../src/common/units.ts';
+import type { AttemptStart, Change, PlacementWish } from '../../../src/state/machine/changes.ts';
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
@@ -30,9 +30,9 @@ export type Effect =
   | { readonly type: 'notReporting'; readonly node: NodeName }
   /** Nodes have followed a leader of this term, so this server must win an election with a higher one. */
   | { readonly type: 'raiseTerm'; readonly term: Term }
-  | { readonly type: 'start'; readonly node: NodeName; readonly term: Term; readonly start: ExecutionStart }
-  | { readonly type: 'stopExecution'; readonly node: NodeName; readonly id: ExecutionId; readonly reason: StopReason }
-  | { readonly type: 'acknowledgeEnds'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
+  | { readonly type: 'start'; readonly node: NodeName; readonly term: Term; readonly start: AttemptStart }
+  | { readonly type: 'stopExecution'; readonly node: NodeName; readonly id: AttemptId; readonly reason: StopReason }
+  | { readonly type: 'acknowledgeEnds'; readonly node: NodeName; readonly ids: readonly AttemptId[] }
   /**
    * Renews the node's lease. `sentAtMs` is copied from the node's request. `lastStamp` is the highest stamp used so
    * far.
@@ -48,11 +48,11 @@ export type Effect =
     }
   /** `inputRead` must be called for each of these nodes when all messages that it has delivered have been handled. */
   | { readonly type: 'readInput'; readonly nodes: readonly NodeName[]; readonly atMs: number }
-  /** The node's lease has expired. The node must not begin any of these executions that it hasn't started yet. */
-  | { readonly type: 'giveUp'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
+  /** The node's lease has expired. The node must not begin any of these attempts that it hasn't started yet. */
+  | { readonly type: 'giveUp'; readonly node: NodeName; readonly ids: readonly AttemptId[] }
   /** The node must no longer watch these runs outside of the nodes, because another node does. */
-  | { readonly type: 'stopWatching'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
-  | { readonly type: 'process'; readonly start: ExecutionStart; readonly finished: FinishedWork }
+  | { readonly type: 'stopWatching'; readonly node: NodeName; readonly ids: readonly AttemptId[] }
+  | { readonly type: 'process'; readonly start: AttemptStart; readonly finished: FinishedWork }
   /**
    * The request for a manual run is over. `refusal` is only set if the command can't reach the state machine. If the
    * state machine refuses it, the requester sees that in its own copy of the state. If the outcome is unknown, the
@@ -75,9 +75,9 @@ export interface DueWanted {
 
 /** What the state and the log contain when a leader begins. */
 export interface InitialState {
-  readonly open: readonly ExecutionStart[];
+  readonly open: readonly AttemptStart[];
   readonly work: readonly WaitingWorkInput[];
-  /** The nodes that may not start new executions. */
+  /** The nodes that may not start new attempts. */
   readonly cordoned: readonly NodeName[];
   /** The absences that earlier leaders have recorded. None by default. */
   readonly handovers?: readonly Handover[];
@@ -93,25 +93,25 @@ export interface InitialState {
   readonly isOldCopy: boolean;
 }
 
-/** An execution that is open in the state, with what the dispatcher knows about it. */
-export interface OpenExecution {
-  /** The data that a node needs to start the execution. Changes only if the execution is asked to stop. */
-  start: ExecutionStart;
+/** An attempt that is open in the state, with what the dispatcher knows about it. */
+export interface OpenAttempt {
+  /** The data that a node needs to start the attempt. Changes only if the attempt is asked to stop. */
+  start: AttemptStart;
   /** `starting`: the node hasn't acknowledged the start message. `ending`: the end is being processed or recorded. */
   phase: 'starting' | 'running' | 'ending';
   /** The host that an HTTP job calls. Undefined for other executors. */
   readonly host: string | undefined;
-  /** False if this leader opened the execution and has never sent the start message, so that it can't have run. */
+  /** False if this leader opened the attempt and has never sent the start message, so that it can't have run. */
   isPossiblySent: boolean;
   /**
-   * If the node restarted before it had started the execution, this is the epoch of its new process, which will start
-   * the execution. Otherwise null.
+   * If the node restarted before it had started the attempt, this is the epoch of its new process, which will start
+   * the attempt. Otherwise null.
    */
   reassignedEpoch: Epoch | null;
   sentAtMs: MonoMs | null;
   /** When the start message was first sent. Null if no acknowledgement is expected. */
   firstSentAtMs: MonoMs | null;
-  /** When the lease of the execution began, in ms of the time that the leader was awake (see `Leases`). */
+  /** When the lease of the attempt began, in ms of the time that the leader was awake (see `Leases`). */
   leasedAtMs: number;
   /** True while the start waits for its turn in `StartWindow`. Its lease only begins afterwards. */
   isHeld: boolean;
@@ -127,18 +127,18 @@ export interface OpenExecution {
   /** The result that the node reported, while the job's processors handle the output. Null before and after that. */
   ended: FinishedWork | null;
   /**
-   * True if the node restarted during this execution. The node repeats its report until the end of the execution is
+   * True if the node restarted during this attempt. The node repeats its report until the end of the attempt is
    * committed.
    */
   isInterrupted: boolean;
-  /** True if the state has recorded the execution as lost, and its node has returned with it. */
+  /** True if the state has recorded the attempt as lost, and its node has returned with it. */
   isRecordedLost: boolean;
-  /** True while the execution keeps its slot, although the lease of its node has expired. */
+  /** True while the attempt keeps its slot, although the lease of its node has expired. */
   isUnheard: boolean;
 }
 
 /** The part of the state that the core reads. */
-export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'single' | 'execution' | 'executionsOfRun'>;
+export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'single' | 'execution' | 'attemptsByRun'>;
 
 /** Work that has no node yet, with the job settings that are needed to choose one. */
 export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'type'>;

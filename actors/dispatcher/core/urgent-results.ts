@@ -1,4 +1,4 @@
-import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 
 export interface ResultCircumstances {
@@ -6,7 +6,7 @@ export interface ResultCircumstances {
   readonly hasQueuedWork: boolean;
   /** Whether the node has `--max-executions`, or is stopping. */
   readonly isNodeWaiting: boolean;
-  /** Whether a client follows the output of the execution. */
+  /** Whether a client follows the output of the attempt. */
   readonly isFollowed: boolean;
 }
 
@@ -15,7 +15,7 @@ export interface ResultCircumstances {
  * run that holds up nothing else can wait.
  */
 export function isUrgentResult(
-  { cause, stop, exclusive, limited, hasChildren }: ExecutionStart,
+  { cause, stop, exclusive, limited, hasChildren }: AttemptStart,
   { outcome }: FinishItem,
   { hasQueuedWork, isNodeWaiting, isFollowed }: ResultCircumstances,
 ): boolean {

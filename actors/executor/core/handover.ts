@@ -13,15 +13,15 @@ export const limits = {
 
 /** What may still delay the exit of a node whose absence is recorded. */
 interface Delays {
-  /** Whether kept executions are being stopped. The next process wouldn't know why. */
+  /** Whether kept attempts are being stopped. The next process wouldn't know why. */
   readonly hasStopping: boolean;
   readonly isVoter: boolean;
 }
 
 /**
- * The node's side of a handover. It first waits for the executions that no keeper runs (`preparing`). Then it announces
+ * The node's side of a handover. It first waits for the attempts that no keeper runs (`preparing`). Then it announces
  * its absence (`ready`), until the leader has confirmed it (`recorded`). If that takes too long, the node exits anyway,
- * and its kept executions continue as after a crash.
+ * and its kept attempts continue as after a crash.
  */
 export class WorkerHandover {
   readonly #maxWaitMs: number;
@@ -67,7 +67,7 @@ export class WorkerHandover {
     if (this.#phase === 'ready' && sentAtMs >= this.#readyAtMs) this.#phase = 'recorded';
   }
 
-  /** `isPrepared`: whether all executions can continue without this process. Returns true once, to announce that. */
+  /** `isPrepared`: whether all attempts can continue without this process. Returns true once, to announce that. */
   tick(nowMs: MonoMs, isPrepared: boolean): boolean {
     const becomesReady = this.#phase === 'preparing' && isPrepared;
     if (becomesReady) {

@@ -1,6 +1,6 @@
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../src/state/jobs/executors.ts';
 import { revokedError } from '../../../src/state/outputs/outputs.ts';
-import { isStop, type StopCause } from './tracked-executions.ts';
+import { isStop, type StopCause } from './tracked-attempts.ts';
 import type { EndedInput } from './types.ts';
 
 /** What the process of the node knows about an attempt that has just ended. */
@@ -13,7 +13,7 @@ interface NodeFacts {
 }
 
 interface JudgedEnd {
-  readonly result: ExecutionResult;
+  readonly result: ExecutorResult;
   /** Null unless a stop has reached the attempt before its end. */
   readonly stop: StopCause;
 }
@@ -38,11 +38,6 @@ export function judgeEnd({ result, kept, isStoppedByGuard }: EndedInput, node: N
 }
 
 /** Returns the result that the attempt would have if its program hadn't handled the signal. */
-function asFailure({
-  exitCode: _,
-  hadNothingToDo: __,
-  resultWithinMs: ___,
-  ...rest
-}: ExecutionResult): ExecutionResult {
+function asFailure({ exitCode: _, hadNothingToDo: __, resultWithinMs: ___, ...rest }: ExecutorResult): ExecutorResult {
   return { ...rest, success: false, error: 'signal: terminated', way: { code: 'signal', value: 'terminated' } };
 }

@@ -1,5 +1,5 @@
 import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
-import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
+import { type AttemptId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { OutputClock, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { OutputPart } from '../../../src/state/runs/attempts/node-messages.ts';
@@ -50,25 +50,25 @@ const NOTHING = new Uint8Array(0);
 
 /**
  * If nobody follows an output, it is only streamed until it is longer than what is stored. After that, the node sends
- * just enough for the last line in the list of running executions.
+ * just enough for the last line in the list of running attempts.
  */
 const GLIMPSE_BYTES = 512;
 const GLIMPSE_MS = 2_000;
 
 /**
- * Sends the output of running executions to clients that follow them. The size (`outputLimits.liveOutputBytes`) and frequency
+ * Sends the output of running attempts to clients that follow them. The size (`outputLimits.liveOutputBytes`) and frequency
  * (`outputLimits.liveOutputMs`) of the pieces are limited, so that a job with a lot of output doesn't flood the clients.
  */
 export class LiveOutput {
-  readonly #buffers = new Map<ExecutionId, OutputBuffer>();
+  readonly #buffers = new Map<AttemptId, OutputBuffer>();
   /**
-   * When the new output of each execution must be sent. The delay is the same for all executions, so the first entry is
+   * When the new output of each attempt must be sent. The delay is the same for all attempts, so the first entry is
    * always due first.
    */
-  readonly #due = new Map<ExecutionId, MonoMs>();
+  readonly #due = new Map<AttemptId, MonoMs>();
   #allWatched = false;
 
-  add(id: ExecutionId, chunk: Uint8Array, now: Now, { isShown, keptBytes }: AddOptions): void {
+  add(id: AttemptId, chunk: Uint8Array, now: Now, { isShown, keptBytes }: AddOptions): void {
     if (chunk.length === 0) return;
     const buffer = this.#bufferOf(id);
     buffer.clock.wrote(buffer.writtenBytes, wallMsOf(now.wallNs), keptBytes);
@@ -87,7 +87,7 @@ export class LiveOutput {
   }
 
   /** Called when this process has missed a part of the output. */
-  skip(id: ExecutionId, { writtenBytes, writtenLines, times }: SkippedOutput): void {
+  skip(id: AttemptId, { writtenBytes, writtenLines, times }: SkippedOutput): void {
     const buffer = this.#bufferOf(id);
     buffer.pieces = [];
     buffer.pieceBytes = 0;
@@ -98,10 +98,10 @@ export class LiveOutput {
   }
 
   /**
-   * Called when a client begins to follow the output of this execution. Sends the existing output. After that, new
-   * output is sent in pieces, and the rest when the execution ends.
+   * Called when a client begins to follow the output of this attempt. Sends the existing output. After that, new
+   * output is sent in pieces, and the rest when the attempt ends.
    */
-  watch(id: ExecutionId, written: Written | null, send: Send): void {
+  watch(id: AttemptId, written: Written | null, send: Send): void {
     const buffer = this.#bufferOf(id);
     buffer.isWatched = true;
     const offset = written?.droppedBytes ?? 0;
@@ -119,23 +119,23 @@ export class LiveOutput {
     });
   }
 
-  /** Called when the last client has stopped following the output of this execution. */
-  unwatchOne(id: ExecutionId): void {
+  /** Called when the last client has stopped following the output of this attempt. */
+  unwatchOne(id: AttemptId): void {
     const buffer = this.#buffers.get(id);
     if (buffer !== undefined) buffer.isWatched = false;
   }
 
-  /** Sets whether there is a client that follows the output of all executions. */
+  /** Sets whether there is a client that follows the output of all attempts. */
   watchAll(isWanted: boolean): void {
     this.#allWatched = isWanted;
   }
 
   /**
-   * Called when the execution has ended. Sends the output that clients haven't received yet. `ended` contains only the
+   * Called when the attempt has ended. Sends the output that clients haven't received yet. `ended` contains only the
    * output of the job itself, and `closing` the lines that Carillon adds. Returns the times at which the output was
    * written, and the number of line breaks in the part that was dropped because the output was too long.
    */
-  last(id: ExecutionId, ended: Written, closing: Uint8Array, now: Now, send: Send): EndedOutput {
+  last(id: AttemptId, ended: Written, closing: Uint8Array, now: Now, send: Send): EndedOutput {
     const { droppedBytes, output } = ended;
     const buffer = this.#bufferOf(id);
     const { clock, writtenBytes, shownBytes, isWatched } = buffer;
@@ -152,7 +152,7 @@ export class LiveOutput {
     return droppedLines === undefined ? { clock } : { clock, droppedLines };
   }
 
-  drop(id: ExecutionId): void {
+  drop(id: AttemptId): void {
     this.#buffers.delete(id);
     this.#due.delete(id);
   }
@@ -167,7 +167,7 @@ export class LiveOutput {
     }
   }
 
-  /** Sends the new output of each execution whose output has been held back for `outputLimits.liveOutputMs`. */
+  /** Sends the new output of each attempt whose output has been held back for `outputLimits.liveOutputMs`. */
   takeDue(nowMs: MonoMs, send: Send): void {
     for (const [id, dueMs] of this.#due) {
       if (dueMs > nowMs) return;
@@ -192,7 +192,7 @@ export class LiveOutput {
     return null;
   }
 
-  #bufferOf(id: ExecutionId): OutputBuffer {
+  #bufferOf(id: AttemptId): OutputBuffer {
     let buffer = this.#buffers.get(id);
     if (buffer === undefined) {
       const clock = new OutputClock();

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { escapedForms } from '../../../src/encoding/escaped-forms.ts';
-import type { ExecutionEvents, ExecutionHandle } from '../../../src/state/jobs/executors.ts';
+import type { AttemptEvents, AttemptHandle } from '../../../src/state/jobs/executors.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
@@ -199,17 +199,17 @@ const maskedValues = (mask: OutputMask, values: StringMap): StringMap =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, mask.text(value)]));
 
 /**
- * Masks the secrets of an execution in its output, its error message and its values, before any of these leave the
+ * Masks the secrets of an attempt in its output, its error message and its values, before any of these leave the
  * node.
  */
 export class MaskedRun {
-  readonly events: ExecutionEvents;
+  readonly events: AttemptEvents;
   #mask: OutputMask;
   /** Number of bytes by which masking has shortened the output so far. */
   #savedBytes = 0;
 
   /** `passwords` are only recognised by their names. So they stay in values, where a wrong guess would reach other jobs. */
-  constructor(secrets: readonly string[], passwords: readonly string[], events: ExecutionEvents) {
+  constructor(secrets: readonly string[], passwords: readonly string[], events: AttemptEvents) {
     this.#mask = new OutputMask([...secrets, ...passwords]);
     let stream = new MaskedStream(this.#mask);
     const pass = (masked: Uint8Array, givenBytes: number): void => {
@@ -240,7 +240,7 @@ export class MaskedRun {
     };
   }
 
-  handle(handle: ExecutionHandle): ExecutionHandle {
+  handle(handle: AttemptHandle): AttemptHandle {
     const { written } = handle;
     const stop = (graceMs: number): void => handle.stop(graceMs);
     return written === undefined ? { stop } : { stop, written: () => this.#written(written.call(handle), false) };

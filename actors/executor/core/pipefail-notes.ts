@@ -1,4 +1,4 @@
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../src/state/jobs/executors.ts';
 
 /* Failures that a script can have because of `pipefail`, or of the line `#!/usr/bin/env bash`. */
 
@@ -15,7 +15,7 @@ const missingBash = /^(?:\S*\/)?env: (?:can't execute )?\W{0,3}bash\W{0,3}: /;
 const decoder = new TextDecoder();
 
 /** Explains the exit code of such a failure. Empty for all other results. */
-export function pipefailNote({ exitCode, output }: Pick<ExecutionResult, 'exitCode' | 'output'>): string {
+export function pipefailNote({ exitCode, output }: Pick<ExecutorResult, 'exitCode' | 'output'>): string {
   if (exitCode === BROKEN_PIPE)
     return 'exit code 141 usually means that a command wrote to a pipe whose reader had ended, as head and grep -q do. If that is intended, write { COMMAND || true; } | head';
   if (exitCode !== PROGRAM_NOT_FOUND || output.length > MAX_MESSAGE_BYTES) return '';

@@ -1,4 +1,4 @@
-import { type ExecutionId, type Stamp, stamp, stampOf } from '../../../src/common/units.ts';
+import { type AttemptId, type Stamp, stamp, stampOf } from '../../../src/common/units.ts';
 import type { Receipt, SeenState } from '../../../src/state/runs/attempts/node-messages.ts';
 
 /**
@@ -8,11 +8,11 @@ import type { Receipt, SeenState } from '../../../src/state/runs/attempts/node-m
  */
 export class NewestSeenState {
   #lastStamp: Stamp;
-  #lastEnded: ExecutionId | null;
+  #lastEnded: AttemptId | null;
   readonly #receipts = new Map<Receipt['kind'], Receipt>();
 
-  /** `started`: the executions in the journal. One of them may have a higher stamp (launch number) than `stored`. */
-  constructor(stored: SeenState | undefined, started: Iterable<ExecutionId>) {
+  /** `started`: the attempts in the journal. One of them may have a higher stamp (launch number) than `stored`. */
+  constructor(stored: SeenState | undefined, started: Iterable<AttemptId>) {
     this.#lastStamp = stored?.lastStamp ?? stamp(0n);
     this.#lastEnded = stored?.lastEnded ?? null;
     for (const receipt of stored?.receipts ?? []) this.keep(receipt);
@@ -23,7 +23,7 @@ export class NewestSeenState {
     if (seen > this.#lastStamp) this.#lastStamp = seen;
   }
 
-  endCommitted(id: ExecutionId): void {
+  endCommitted(id: AttemptId): void {
     this.#lastEnded = id;
   }
 

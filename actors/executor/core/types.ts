@@ -1,6 +1,6 @@
-import type { Epoch, ExecutionId, JobName, NodeName, Term, WallNs } from '../../../src/common/units.ts';
-import type { ExecutionResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
-import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { AttemptId, Epoch, JobName, NodeName, Term, WallNs } from '../../../src/common/units.ts';
+import type { ExecutorResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import type {
   FinishedWork,
   LeaderRequest,
@@ -13,17 +13,17 @@ import type { OutsideProgress } from '../../../src/state/runs/attempts/outside-p
 import type { SkippedOutput, Written } from './live-output.ts';
 
 /**
- * An execution in the journal. If `end` is null, the execution is still running, or was running when the node stopped.
+ * An attempt in the journal. If `end` is null, the attempt is still running, or was running when the node stopped.
  */
 export interface JournalEntry {
-  readonly id: ExecutionId;
-  /** The job of the execution. Null if an older release wrote the entry. */
+  readonly id: AttemptId;
+  /** The job of the attempt. Null if an older release wrote the entry. */
   readonly job: JobName | null;
   readonly executor: string;
   readonly startedAtNs: WallNs;
   readonly process: ProcessIdentity | null;
   readonly end: WorkEnd | null;
-  /** True if the execution may only run while the node has a lease. */
+  /** True if the attempt may only run while the node has a lease. */
   readonly needsLease?: boolean;
 }
 
@@ -34,7 +34,7 @@ export type JournalWrite =
   | { readonly type: 'epoch'; readonly epoch: Epoch; readonly bootId: string; readonly since: Epoch }
   | { readonly type: 'term'; readonly term: Term; readonly clusterId: string | null; readonly seen?: SeenState }
   | { readonly type: 'entry'; readonly entry: JournalEntry }
-  | { readonly type: 'forget'; readonly id: ExecutionId };
+  | { readonly type: 'forget'; readonly id: AttemptId };
 
 /** The content of the journal at the start of this process. */
 export interface JournalContents {
@@ -42,7 +42,7 @@ export interface JournalContents {
   readonly epoch: Epoch;
   readonly bootId: string;
   /**
-   * The journal contains all executions that were started in this epoch or later. It is the epoch in which the journal
+   * The journal contains all attempts that were started in this epoch or later. It is the epoch in which the journal
    * was created or the machine was last booted. 0 if the journal is new.
    */
   readonly since: Epoch;
@@ -58,18 +58,18 @@ export interface JournalContents {
 }
 
 export interface WorkerSettings {
-  /** Maximum number of output bytes to store for each execution. If the output is longer, only its end is stored. */
+  /** Maximum number of output bytes to store for each attempt. If the output is longer, only its end is stored. */
   readonly outputLimitBytes: number;
   /**
-   * Maximum number of concurrent executions. 0: unlimited. The leader knows this limit and sends no more executions.
+   * Maximum number of concurrent attempts. 0: unlimited. The leader knows this limit and sends no more attempts.
    */
   readonly maxExecutions: number;
   /** Time between SIGTERM and SIGKILL when the node shuts down. */
   readonly stopGraceMs: number;
-  /** During a shutdown: how long the node lets running executions continue before it stops them. */
+  /** During a shutdown: how long the node lets running attempts continue before it stops them. */
   readonly drainMs: number;
   /**
-   * An outbound agent only renews its lease while it has executions, because there may be thousands of idle ones, and
+   * An outbound agent only renews its lease while it has attempts, because there may be thousands of idle ones, and
    * each renewal passes two servers.
    */
   readonly isOutbound?: boolean;
@@ -83,14 +83,14 @@ export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
   /** Executors that start processes and report them with `processStarted`. */
   readonly processExecutors: ReadonlySet<string>;
   /**
-   * Executors whose executions run outside of the nodes, for example as Kubernetes Jobs. This node only watches them. If
+   * Executors whose attempts run outside of the nodes, for example as Kubernetes Jobs. This node only watches them. If
    * it stops, they continue, and another node watches them.
    */
   readonly outsideExecutors: ReadonlySet<string>;
 }
 
-/** An execution that an earlier process of this node has started, and that its keeper still has. */
-export interface AdoptedExecution extends Pick<ExecutionStart, 'id' | 'stamp' | 'cause'> {
+/** An attempt that an earlier process of this node has started, and that its keeper still has. */
+export interface AdoptedAttempt extends Pick<AttemptStart, 'id' | 'stamp' | 'cause'> {
   readonly outputLimitBytes: number;
   readonly needsLease: boolean;
   readonly hasEnded: boolean;
@@ -98,7 +98,7 @@ export interface AdoptedExecution extends Pick<ExecutionStart, 'id' | 'stamp' | 
   readonly leaseMs: number | null;
 }
 
-/** What a keeper knows about the end of an execution. The node may have been away then. */
+/** What a keeper knows about the end of an attempt. The node may have been away then. */
 interface KeptEnding {
   readonly finishedAtNs: WallNs;
   readonly isRevoked: boolean;
@@ -108,23 +108,23 @@ interface KeptEnding {
 
 export interface EndedInput {
   readonly type: 'ended';
-  readonly id: ExecutionId;
-  readonly result: ExecutionResult;
+  readonly id: AttemptId;
+  readonly result: ExecutorResult;
   readonly kept?: KeptEnding;
   readonly isStoppedByGuard?: boolean;
 }
 
 export type WorkerInput =
   /** Must be the first input. */
-  | { readonly type: 'adopt'; readonly executions: readonly AdoptedExecution[] }
-  /** The execution runs in a keeper, so a handover doesn't wait for it. */
-  | { readonly type: 'kept'; readonly id: ExecutionId }
-  /** The keeper of the execution has died, and the processes of the execution have been killed. */
-  | { readonly type: 'keeperLost'; readonly id: ExecutionId; readonly written?: Written | undefined }
-  /** What an execution had written to its file when the previous process of the node ended. */
-  | { readonly type: 'outputFound'; readonly id: ExecutionId; readonly written: Written }
-  | { readonly type: 'outputSkipped'; readonly id: ExecutionId; readonly output: SkippedOutput }
-  /** Like `stop`, but executions in keepers continue. `stop` cancels this. */
+  | { readonly type: 'adopt'; readonly executions: readonly AdoptedAttempt[] }
+  /** The attempt runs in a keeper, so a handover doesn't wait for it. */
+  | { readonly type: 'kept'; readonly id: AttemptId }
+  /** The keeper of the attempt has died, and the processes of the attempt have been killed. */
+  | { readonly type: 'keeperLost'; readonly id: AttemptId; readonly written?: Written | undefined }
+  /** What an attempt had written to its file when the previous process of the node ended. */
+  | { readonly type: 'outputFound'; readonly id: AttemptId; readonly written: Written }
+  | { readonly type: 'outputSkipped'; readonly id: AttemptId; readonly output: SkippedOutput }
+  /** Like `stop`, but attempts in keepers continue. `stop` cancels this. */
   | { readonly type: 'handOver' }
   | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string; readonly receipt?: Receipt }
   | LeaderRequest
@@ -135,16 +135,16 @@ export type WorkerInput =
    * are open. If writing fails for any other reason, the node stops instead.
    */
   | { readonly type: 'journalFull'; readonly lacks: 'space' | 'files' }
-  | { readonly type: 'processStarted'; readonly id: ExecutionId; readonly process: ProcessIdentity | null }
-  /** A client follows the output of this execution. `written`: the output so far. */
-  | { readonly type: 'unwatchOutput'; readonly id: ExecutionId }
-  | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
-  | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
-  | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
+  | { readonly type: 'processStarted'; readonly id: AttemptId; readonly process: ProcessIdentity | null }
+  /** A client follows the output of this attempt. `written`: the output so far. */
+  | { readonly type: 'unwatchOutput'; readonly id: AttemptId }
+  | { readonly type: 'watchOutput'; readonly id: AttemptId; readonly written: Written | null }
+  | { readonly type: 'output'; readonly id: AttemptId; readonly chunk: Uint8Array }
+  | { readonly type: 'progress'; readonly id: AttemptId; readonly progress: OutsideProgress }
   | EndedInput
   /**
-   * The node shuts down. Running executions get `drainMs` to finish, by default the configured time. When all
-   * executions have ended and the journal is written, the worker returns the effect `stopped`.
+   * The node shuts down. Running attempts get `drainMs` to finish, by default the configured time. When all
+   * attempts have ended and the journal is written, the worker returns the effect `stopped`.
    */
   | { readonly type: 'stop'; readonly drainMs?: number }
   /** Sent after each batch of messages, and when a deadline has passed. The worker then does everything that is due. */
@@ -158,17 +158,17 @@ export type WorkerEffect =
    * journal write until then.
    */
   | { readonly type: 'journal'; readonly writes: readonly JournalWrite[] }
-  | { readonly type: 'begin'; readonly start: ExecutionStart }
-  | { readonly type: 'halt'; readonly id: ExecutionId; readonly graceMs: number }
-  /** Only for `outsideExecutors`: stop watching the execution, but let it continue. */
-  | { readonly type: 'release'; readonly id: ExecutionId; readonly executor: string }
-  /** Only for `outsideExecutors`: the result of the execution is committed. */
-  | { readonly type: 'settled'; readonly id: ExecutionId; readonly executor: string }
+  | { readonly type: 'begin'; readonly start: AttemptStart }
+  | { readonly type: 'halt'; readonly id: AttemptId; readonly graceMs: number }
+  /** Only for `outsideExecutors`: stop watching the attempt, but let it continue. */
+  | { readonly type: 'release'; readonly id: AttemptId; readonly executor: string }
+  /** Only for `outsideExecutors`: the result of the attempt is committed. */
+  | { readonly type: 'settled'; readonly id: AttemptId; readonly executor: string }
   /**
-   * In `leaseMs`, the guard and the keepers must stop the executions that need a lease, unless they receive another
+   * In `leaseMs`, the guard and the keepers must stop the attempts that need a lease, unless they receive another
    * message before. Null if there are none, or if the lease has no end.
    */
   | { readonly type: 'guard'; readonly leaseMs: number | null }
-  /** The log has not recorded the absence, so the kept executions only have their usual lease. */
+  /** The log has not recorded the absence, so the kept attempts only have their usual lease. */
   | { readonly type: 'absenceUnrecorded' }
   | { readonly type: 'stopped' };

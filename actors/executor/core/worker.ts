@@ -1,6 +1,6 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
   earliestOf,
   type MonoMs,
   monoMs,
@@ -9,7 +9,7 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
-import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import {
@@ -45,11 +45,11 @@ import {
   ResultRetransmission,
   reportOf,
   type StopCause,
-  type TrackedExecution,
+  type TrackedAttempt,
   trackedFrom,
-} from './tracked-executions.ts';
+} from './tracked-attempts.ts';
 import type {
-  AdoptedExecution,
+  AdoptedAttempt,
   EndedInput,
   JournalContents,
   JournalEntry,
@@ -66,7 +66,7 @@ export const limits = {
 } as const;
 
 /**
- * `renew`: the leader must now be requested to renew the lease. `over`: the lease has expired, so executions that need
+ * `renew`: the leader must now be requested to renew the lease. `over`: the lease has expired, so attempts that need
  * it are stopped.
  */
 type LeaseStep = 'none' | 'renew' | 'over';
@@ -108,7 +108,7 @@ class WorkerLease {
 
   /**
    * True if the lease has expired, but the worker has not reacted yet, because this process was suspended. The leader
-   * may have recorded executions as lost that have not begun on this node. These executions must not begin.
+   * may have recorded attempts as lost that have not begun on this node. These attempts must not begin.
    */
   isLapsed(nowMs: MonoMs): boolean {
     return this.#endMs !== null && nowMs >= this.#endMs;
@@ -127,7 +127,7 @@ class WorkerLease {
     this.#askedUntilMs = null;
   }
 
-  /** Called when an execution is accepted. The leader gives it a full lease, so a short one needs no renewal. */
+  /** Called when an attempt is accepted. The leader gives it a full lease, so a short one needs no renewal. */
   resume(nowMs: MonoMs): void {
     this.#renewAtMs ??= monoMs(nowMs + nodeLimits.leaseRenewMs);
   }
@@ -180,17 +180,17 @@ class WorkerLease {
 }
 
 /**
- * The shutdown of a node. For `drainMs`, executions that the leader has assigned to the node may still begin and finish
+ * The shutdown of a node. For `drainMs`, attempts that the leader has assigned to the node may still begin and finish
  * normally. After that, they are stopped.
  */
 class WorkerStop {
   #phase: 'none' | 'draining' | 'ending' | 'done' = 'none';
-  /** When the executions that are still running will be stopped. */
+  /** When the attempts that are still running will be stopped. */
   #drainUntilMs = monoMs(0);
-  /** Until when the node waits for the commit of its last results. Null while executions are running. */
+  /** Until when the node waits for the commit of its last results. Null while attempts are running. */
   #resultsUntilMs: MonoMs | null = null;
 
-  /** Begins the shutdown. Further calls can only shorten the time in which executions may finish. */
+  /** Begins the shutdown. Further calls can only shorten the time in which attempts may finish. */
   begin(nowMs: MonoMs, drainMs: number): void {
     const untilMs = monoMs(nowMs + drainMs);
     if (this.#phase === 'none') this.#drainUntilMs = untilMs;
@@ -202,7 +202,7 @@ class WorkerStop {
     return this.#phase !== 'none';
   }
 
-  /** Called when a handover is cancelled. If the time is already over, the executions that it spared must be stopped. */
+  /** Called when a handover is cancelled. If the time is already over, the attempts that it spared must be stopped. */
   resumeDrain(): void {
     if (this.#phase === 'ending') this.#phase = 'draining';
   }
@@ -215,7 +215,7 @@ class WorkerStop {
     return this.#phase === 'none' || (this.#phase === 'draining' && nowMs < this.#drainUntilMs);
   }
 
-  /** Returns true once, when the remaining executions must be stopped. */
+  /** Returns true once, when the remaining attempts must be stopped. */
   tryEndDrain(nowMs: MonoMs): boolean {
     if (this.#phase !== 'draining' || nowMs < this.#drainUntilMs) return false;
     this.#phase = 'ending';
@@ -233,7 +233,7 @@ class WorkerStop {
     return true;
   }
 
-  /** Called while the shutdown waits for executions or for the journal. */
+  /** Called while the shutdown waits for attempts or for the journal. */
   postpone(): void {
     this.#resultsUntilMs = null;
   }
@@ -245,39 +245,39 @@ class WorkerStop {
 }
 
 /**
- * Runs executions on a node, and ensures that no execution runs twice and no result gets lost.
+ * Runs attempts on a node, and ensures that no attempt runs twice and no result gets lost.
  *
  * 1. The leader's dispatcher attaches. The worker sends a report of everything that it runs or has finished.
- * 2. A start request arrives. It is first written to the journal on disk. Only then the execution begins and the
- *    request is acknowledged. So if the journal has no record of an execution, it has never begun, and the leader may
+ * 2. A start request arrives. It is first written to the journal on disk. Only then the attempt begins and the
+ *    request is acknowledged. So if the journal has no record of an attempt, it has never begun, and the leader may
  *    start it elsewhere.
- * 3. The execution ends. The result is sent repeatedly until the leader reports that it is committed. Only then is it
+ * 3. The attempt ends. The result is sent repeatedly until the leader reports that it is committed. Only then is it
  *    removed from the journal.
  *
  * The worker handles these failures:
  * - A start request arrives twice, because the acknowledgement got lost. The second request is only acknowledged.
  * - A start request was delayed in the network. If it comes from an earlier leader (`term`) or was meant for an earlier
  *   process of this node (`epoch`), it is refused.
- * - The node restarts. The journal shows which executions were running. Those that a keeper still has are taken over.
+ * - The node restarts. The journal shows which attempts were running. Those that a keeper still has are taken over.
  *   The processes of the others are killed, and the leader records them as lost.
  * - The node loses contact with the leader, which then launches the job elsewhere. Jobs whose concurrency is limited
- *   are stopped here as soon as the lease ends. All other executions continue. If this process is dead or frozen by
+ *   are stopped here as soon as the lease ends. All other attempts continue. If this process is dead or frozen by
  *   then, a separate process stops them: the guard.
  * - The servers were restored from an old copy. `LeaderFence` decides whether to follow them.
  */
 export class Worker {
   readonly #options: WorkerOptions;
-  readonly #executions: Map<ExecutionId, TrackedExecution>;
+  readonly #attempts: Map<AttemptId, TrackedAttempt>;
   readonly #journal = new JournalWriter();
   readonly #starts: StartQueue;
   readonly #live = new LiveOutput();
-  readonly #progress = new Map<ExecutionId, OutsideProgress>();
-  /** The executions whose progress has changed since the last renewal of the lease. */
-  readonly #newProgress = new Set<ExecutionId>();
+  readonly #progress = new Map<AttemptId, OutsideProgress>();
+  /** The attempts whose progress has changed since the last renewal of the lease. */
+  readonly #newProgress = new Set<AttemptId>();
   #allProgressSentAtMs = Number.NEGATIVE_INFINITY;
   /** True if a start was ignored because this outbound agent had released its lease. */
   #awaitsStarts = false;
-  /** Whether an execution that needs the lease was accepted since its last renewal. */
+  /** Whether an attempt that needs the lease was accepted since its last renewal. */
   #hasAccepted = false;
   readonly #resends = new ResultRetransmission();
   readonly #lease = new WorkerLease();
@@ -304,17 +304,17 @@ export class Worker {
       contents.entries.map(({ id }) => id),
     );
     this.#starts = new StartQueue(options.processExecutors);
-    // The leader lets this node or another one watch the executions that run outside of the nodes again.
+    // The leader lets this node or another one watch the attempts that run outside of the nodes again.
     const isOutside = ({ executor }: JournalEntry): boolean => options.outsideExecutors.has(executor);
     for (const { id } of contents.entries.filter(isOutside)) this.#journal.add({ type: 'forget', id });
     const own = contents.entries.filter((entry) => !isOutside(entry));
-    this.#executions = new Map(own.map((entry) => [entry.id, trackedFrom(entry)]));
+    this.#attempts = new Map(own.map((entry) => [entry.id, trackedFrom(entry)]));
   }
 
   step(input: WorkerInput, now: Now, out: WorkerEffect[]): void {
     if ('receipt' in input && input.receipt !== undefined) {
       this.#seen.keep(input.receipt);
-      // A renewal isn't worth a write. The receipt of a start is stored before the execution begins.
+      // A renewal isn't worth a write. The receipt of a start is stored before the attempt begins.
       if (input.type !== 'leaseGranted') this.#journal.addLazily(this.#leaderRecord(), now.monoMs);
     }
     switch (input.type) {
@@ -348,7 +348,7 @@ export class Worker {
         this.#journalFull(journalFullOutputs[input.lacks], now, out);
         break;
       case 'watchOutput':
-        if (isOpen(this.#executions.get(input.id)?.phase ?? 'finished'))
+        if (isOpen(this.#attempts.get(input.id)?.phase ?? 'finished'))
           this.#live.watch(input.id, input.written, (part) => this.#send(part, out));
         break;
       case 'unwatchOutput':
@@ -364,7 +364,7 @@ export class Worker {
         this.#output(input.id, input.chunk, now);
         break;
       case 'progress':
-        if (this.#executions.get(input.id)?.phase !== 'running') break;
+        if (this.#attempts.get(input.id)?.phase !== 'running') break;
         this.#progress.set(input.id, input.progress);
         this.#newProgress.add(input.id);
         break;
@@ -372,7 +372,7 @@ export class Worker {
         this.#ended(input, now, out);
         break;
       case 'adopt':
-        for (const execution of input.executions) this.#adopt(execution, now);
+        for (const attempt of input.executions) this.#adopt(attempt, now);
         this.#extendGuard(now, out);
         break;
       case 'kept':
@@ -418,7 +418,7 @@ export class Worker {
   }
 
   /**
-   * When the next `tick` is needed if no message arrives earlier. 0 (immediately) if an execution can be started now.
+   * When the next `tick` is needed if no message arrives earlier. 0 (immediately) if an attempt can be started now.
    */
   nextDeadline(): MonoMs | null {
     if (this.#starts.hasNext && this.#journal.isReady) return monoMs(0);
@@ -433,18 +433,18 @@ export class Worker {
     ]);
   }
 
-  /** Whether executions run, or have results that aren't committed yet. */
+  /** Whether attempts run, or have results that aren't committed yet. */
   get hasWork(): boolean {
-    return this.#executions.size > 0;
+    return this.#attempts.size > 0;
   }
 
   get runningCount(): number {
-    return [...this.#executions.values()].filter(({ phase }) => isOpen(phase)).length;
+    return [...this.#attempts.values()].filter(({ phase }) => isOpen(phase)).length;
   }
 
-  /** The executions for which a shutdown waits. */
+  /** The attempts for which a shutdown waits. */
   get awaited(): readonly JournalEntry[] {
-    return [...this.#executions.values()].filter((held) => this.#isAwaited(held)).map(({ entry }) => entry);
+    return [...this.#attempts.values()].filter((held) => this.#isAwaited(held)).map(({ entry }) => entry);
   }
 
   get hasHandedOver(): boolean {
@@ -452,7 +452,7 @@ export class Worker {
   }
 
   check(): void {
-    for (const [id, held] of this.#executions) {
+    for (const [id, held] of this.#attempts) {
       checkTracked(id, held, this.#options.epoch);
       const waits = this.#starts.isWaiting(id) || this.#journal.has({ type: 'entry', entry: held.entry });
       assert(
@@ -464,31 +464,31 @@ export class Worker {
     }
   }
 
-  #adopt(adopted: AdoptedExecution, now: Now): void {
+  #adopt(adopted: AdoptedAttempt, now: Now): void {
     const { id, outputLimitBytes } = adopted;
-    const held = this.#executions.get(id);
+    const held = this.#attempts.get(id);
     assert(held?.phase === 'interrupted', 'only an execution without a result in the journal may be taken over');
     const { entry } = held;
-    this.#executions.set(id, { phase: 'running', entry, outputLimitBytes, stop: null, isKept: true });
+    this.#attempts.set(id, { phase: 'running', entry, outputLimitBytes, stop: null, isKept: true });
     if (!adopted.needsLease || adopted.hasEnded || entry.job === null) return;
     this.#leased.add({ ...adopted, job: entry.job });
     this.#lease.adopt(now.monoMs, adopted.leaseMs);
   }
 
-  #kept(id: ExecutionId): void {
-    const held = this.#executions.get(id);
+  #kept(id: AttemptId): void {
+    const held = this.#attempts.get(id);
     if (held?.phase === 'running') held.isKept = true;
   }
 
-  #outputFound(id: ExecutionId, written: Written): void {
-    const held = this.#executions.get(id);
+  #outputFound(id: AttemptId, written: Written): void {
+    const held = this.#attempts.get(id);
     if (held?.phase === 'interrupted') held.written = written;
   }
 
-  #keeperLost(id: ExecutionId, written: Written | undefined): void {
-    const held = this.#executions.get(id);
+  #keeperLost(id: AttemptId, written: Written | undefined): void {
+    const held = this.#attempts.get(id);
     assert(held?.phase === 'running', 'only a running execution can lose its keeper');
-    this.#executions.set(id, { phase: 'interrupted', entry: held.entry, written });
+    this.#attempts.set(id, { phase: 'interrupted', entry: held.entry, written });
     this.#starts.over(id);
     this.#live.drop(id);
     this.#leased.drop(id);
@@ -512,20 +512,20 @@ export class Worker {
     if (isReady && this.#attached) this.#renewLease(now, out);
   }
 
-  #isAwaited(held: TrackedExecution): boolean {
+  #isAwaited(held: TrackedAttempt): boolean {
     const canContinue = held.phase === 'running' && held.isKept === true;
     return isOpen(held.phase) && !(canContinue && this.#handover.isWanted);
   }
 
   #beginStop(drainMs: number, now: Now, out: WorkerEffect[]): void {
     this.#stop.begin(now.monoMs, drainMs);
-    // Notifies the leader of the shutdown, so that it sends no more executions.
+    // Notifies the leader of the shutdown, so that it sends no more attempts.
     if (this.#attached) this.#renewLease(now, out);
     this.#releaseOutside(out);
   }
 
   #report(out: WorkerEffect[]): void {
-    const report = reportOf(this.#options, this.#executions.values(), this.#seen.state);
+    const report = reportOf(this.#options, this.#attempts.values(), this.#seen.state);
     this.#hasLosses = false;
     this.#send(this.#handover.isAnnounced ? { ...report, isHandingOver: true } : report, out);
   }
@@ -542,14 +542,14 @@ export class Worker {
     if (this.#isResting) this.#lease.release();
     else this.#renewLease(now, out);
     this.#report(out);
-    for (const held of this.#executions.values()) if (held.phase === 'finished') held.sentAtMs = null;
-    this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
+    for (const held of this.#attempts.values()) if (held.phase === 'finished') held.sentAtMs = null;
+    this.#sendEnds(this.#resends.take(this.#attempts.values(), now.monoMs), now, out);
   }
 
-  #start(term: Term, start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
-    const known = this.#executions.get(start.id);
-    // An execution that this node already knows is never refused, because a refusal would tell the leader that the
-    // execution has not started.
+  #start(term: Term, start: AttemptStart, now: Now, out: WorkerEffect[]): void {
+    const known = this.#attempts.get(start.id);
+    // An attempt that this node already knows is never refused, because a refusal would tell the leader that the
+    // attempt has not started.
     if (known?.phase === 'journalling') return;
     if (known !== undefined) {
       out.push({ type: 'send', term, event: acknowledgementOf(known.entry) });
@@ -563,8 +563,8 @@ export class Worker {
     }
     // If the node has no capacity, it doesn't respond. The dispatcher repeats the request, and by then there may be
     // capacity.
-    if (this.#executions.size >= nodeLimits.executionsPerWorker || this.#lease.isLapsed(now.monoMs)) return;
-    // Running executions are only counted if there is a limit, because counting thousands of them takes time.
+    if (this.#attempts.size >= nodeLimits.attemptsPerWorker || this.#lease.isLapsed(now.monoMs)) return;
+    // Running attempts are only counted if there is a limit, because counting thousands of them takes time.
     const { maxExecutions } = this.#options;
     if (start.stop === null && maxExecutions > 0 && this.runningCount >= maxExecutions) return;
     if (this.#needsLease(start) && !this.#mayBeginLeased(start, now, out)) return;
@@ -572,18 +572,18 @@ export class Worker {
     this.#accept(start, now, out);
   }
 
-  /** Returns why a start is refused, or null if the execution may begin. */
-  #refusalOf(term: Term, start: ExecutionStart, now: Now): 'stale_term' | 'other_epoch' | 'stopping' | null {
+  /** Returns why a start is refused, or null if the attempt may begin. */
+  #refusalOf(term: Term, start: AttemptStart, now: Now): 'stale_term' | 'other_epoch' | 'stopping' | null {
     if (term < this.#fence.term) return 'stale_term';
     if (start.epoch !== this.#options.epoch) return 'other_epoch';
     return this.#stop.canBegin(now.monoMs) && !this.#handover.isAnnounced ? null : 'stopping';
   }
 
   /**
-   * Whether an execution that needs a lease may begin. If not, the node doesn't respond, and the leader repeats the
+   * Whether an attempt that needs a lease may begin. If not, the node doesn't respond, and the leader repeats the
    * request.
    */
-  #mayBeginLeased(start: ExecutionStart, now: Now, out: WorkerEffect[]): boolean {
+  #mayBeginLeased(start: AttemptStart, now: Now, out: WorkerEffect[]): boolean {
     const conflicts = this.#leased.conflictsWith(start);
     for (const { id, stamp } of conflicts) if (stamp < start.stamp) this.#revoke(id, out);
     const isHeld = this.#lease.isHeld(now.monoMs);
@@ -592,7 +592,7 @@ export class Worker {
     return conflicts.length === 0 && isHeld;
   }
 
-  #accept(start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
+  #accept(start: AttemptStart, now: Now, out: WorkerEffect[]): void {
     this.#seen.stampSeen(start.stamp);
     this.#hasAccepted ||= this.#needsLease(start);
     if (this.#options.isOutbound === true && this.#attached) this.#lease.resume(now.monoMs);
@@ -606,12 +606,12 @@ export class Worker {
       this.#leased.add(start);
       this.#extendGuard(now, out);
     }
-    this.#executions.set(start.id, { phase: 'journalling', entry, start, stop: start.stop });
+    this.#attempts.set(start.id, { phase: 'journalling', entry, start, stop: start.stop });
     this.#starts.add(start, now);
   }
 
-  #record(id: ExecutionId, now: Now): void {
-    const held = this.#executions.get(id);
+  #record(id: AttemptId, now: Now): void {
+    const held = this.#attempts.get(id);
     assert(held?.phase === 'journalling', 'an execution in the start queue must be in the journalling phase');
     held.entry = { ...held.entry, startedAtNs: now.wallNs };
     this.#journal.add({ type: 'entry', entry: held.entry });
@@ -621,8 +621,8 @@ export class Worker {
    * Only the first stop request and its reason count. But a later shutdown of the node can still shorten the time until
    * SIGKILL.
    */
-  #stopExecution(id: ExecutionId, reason: StopCause, graceMs: number, out: WorkerEffect[]): void {
-    const held = this.#executions.get(id);
+  #stopExecution(id: AttemptId, reason: StopCause, graceMs: number, out: WorkerEffect[]): void {
+    const held = this.#attempts.get(id);
     if (held === undefined || !('stop' in held) || (held.stop !== null && reason !== 'node')) return;
     held.stop ??= reason;
     this.#starts.expedite(id);
@@ -630,11 +630,11 @@ export class Worker {
   }
 
   /**
-   * Called when the leader has recorded this execution as lost. If it has not begun yet, it must not begin. If it is
+   * Called when the leader has recorded this attempt as lost. If it has not begun yet, it must not begin. If it is
    * already running, it continues, unless it needs a lease.
    */
-  #giveUp(id: ExecutionId, out: WorkerEffect[]): void {
-    const held = this.#executions.get(id);
+  #giveUp(id: AttemptId, out: WorkerEffect[]): void {
+    const held = this.#attempts.get(id);
     if (held !== undefined && this.#isOutside(held)) {
       this.#release(id, held, out);
       return;
@@ -644,44 +644,44 @@ export class Worker {
     if (this.#leased.has(id)) this.#revoke(id, out);
   }
 
-  #isOutside({ entry }: TrackedExecution): boolean {
+  #isOutside({ entry }: TrackedAttempt): boolean {
     return this.#options.outsideExecutors.has(entry.executor);
   }
 
-  #needsLease(start: ExecutionStart): boolean {
+  #needsLease(start: AttemptStart): boolean {
     return needsLease(start) && !this.#options.outsideExecutors.has(start.executor);
   }
 
-  /** Called during a shutdown. Executions that run outside of the nodes continue, and another node watches them. */
+  /** Called during a shutdown. Attempts that run outside of the nodes continue, and another node watches them. */
   #releaseOutside(out: WorkerEffect[]): void {
-    for (const [id, held] of this.#executions)
+    for (const [id, held] of this.#attempts)
       if (held.phase === 'running' && this.#isOutside(held)) this.#release(id, held, out);
   }
 
-  /** Forgets an execution that runs outside of the nodes, unless its start is being written to the journal. */
-  #release(id: ExecutionId, held: TrackedExecution, out: WorkerEffect[]): void {
+  /** Forgets an attempt that runs outside of the nodes, unless its start is being written to the journal. */
+  #release(id: AttemptId, held: TrackedAttempt, out: WorkerEffect[]): void {
     if (held.phase === 'journalling') return;
     out.push({ type: 'release', id, executor: held.entry.executor });
-    this.#executions.delete(id);
+    this.#attempts.delete(id);
     this.#starts.over(id);
     this.#live.drop(id);
     this.#progress.delete(id);
     this.#journal.add({ type: 'forget', id });
   }
 
-  #revoke(id: ExecutionId, out: WorkerEffect[]): void {
+  #revoke(id: AttemptId, out: WorkerEffect[]): void {
     if (this.#leased.revoke(id)) this.#stopExecution(id, 'node', executorLimits.leaseStopMs, out);
   }
 
   /**
-   * Forgets executions whose result is committed. If the leader had recorded an execution as lost, it may still be
+   * Forgets attempts whose result is committed. If the leader had recorded an attempt as lost, it may still be
    * running here. It is then not forgotten, so that its real result can be sent later.
    */
-  #committed(ids: readonly ExecutionId[], now: Now, out: WorkerEffect[]): void {
+  #committed(ids: readonly AttemptId[], now: Now, out: WorkerEffect[]): void {
     for (const id of ids) {
-      const held = this.#executions.get(id);
+      const held = this.#attempts.get(id);
       if (held === undefined || isOpen(held.phase)) continue;
-      this.#executions.delete(id);
+      this.#attempts.delete(id);
       if (this.#isOutside(held)) out.push({ type: 'settled', id, executor: held.entry.executor });
       this.#journal.addLazily({ type: 'forget', id }, now.monoMs);
       this.#seen.endCommitted(id);
@@ -693,10 +693,10 @@ export class Worker {
 
   #journalled(now: Now, out: WorkerEffect[]): void {
     for (const write of this.#journal.written()) {
-      const held = write.type === 'entry' ? this.#executions.get(write.entry.id) : undefined;
+      const held = write.type === 'entry' ? this.#attempts.get(write.entry.id) : undefined;
       if (held?.phase !== 'journalling') continue;
       if (this.#lease.isLapsed(now.monoMs)) held.stop ??= 'node';
-      // An execution outside of the nodes may already be running, so it can only be stopped after it is found.
+      // An attempt outside of the nodes may already be running, so it can only be stopped after it is found.
       const isFound = this.#isOutside(held);
       if (held.stop !== null && !isFound) {
         const output = isStop(held.stop) ? createNotStartedOutput(held.stop) : stoppedBeforeStart;
@@ -705,7 +705,7 @@ export class Worker {
         this.#send(acknowledgementOf(held.entry), out);
         const outputLimitBytes = getRetainedBytes(held.start.processors, this.#options.outputLimitBytes);
         const { entry, start, stop } = held;
-        this.#executions.set(entry.id, { phase: 'running', entry, outputLimitBytes, stop });
+        this.#attempts.set(entry.id, { phase: 'running', entry, outputLimitBytes, stop });
         this.#starts.begun(entry);
         out.push({ type: 'begin', start });
         if (stop !== null) out.push({ type: 'halt', id: entry.id, graceMs: this.#options.stopGraceMs });
@@ -713,10 +713,10 @@ export class Worker {
     }
   }
 
-  /** Called when records could not be written to the journal. Their executions fail without being started. */
+  /** Called when records could not be written to the journal. Their attempts fail without being started. */
   #journalFull(output: Uint8Array, now: Now, out: WorkerEffect[]): void {
     for (const write of this.#journal.failed(now.monoMs)) {
-      const held = write.type === 'entry' ? this.#executions.get(write.entry.id) : undefined;
+      const held = write.type === 'entry' ? this.#attempts.get(write.entry.id) : undefined;
       if (held?.phase === 'journalling') this.#failUnstarted(held.entry, output, now, out);
     }
   }
@@ -731,24 +731,24 @@ export class Worker {
     this.#finish(entry, { success: false, output, droppedBytes: 0, ending }, now, out);
   }
 
-  #processStarted(id: ExecutionId, process: JournalEntry['process'], now: Now): void {
+  #processStarted(id: AttemptId, process: JournalEntry['process'], now: Now): void {
     this.#starts.over(id);
-    const held = this.#executions.get(id);
-    // If the execution has already ended, its process doesn't need to be recorded.
+    const held = this.#attempts.get(id);
+    // If the attempt has already ended, its process doesn't need to be recorded.
     if (held?.phase !== 'running' || process === null) return;
     held.entry = { ...held.entry, process };
     this.#journal.addLazily({ type: 'entry', entry: held.entry }, now.monoMs);
   }
 
-  #output(id: ExecutionId, chunk: Uint8Array, now: Now): void {
-    const held = this.#executions.get(id);
+  #output(id: AttemptId, chunk: Uint8Array, now: Now): void {
+    const held = this.#attempts.get(id);
     const keptBytes = held?.phase === 'running' ? held.outputLimitBytes : 0;
     this.#live.add(id, chunk, now, { isShown: this.#attached, keptBytes });
   }
 
   #ended(input: EndedInput, now: Now, out: WorkerEffect[]): void {
     const { id, result, kept } = input;
-    const held = this.#executions.get(id);
+    const held = this.#attempts.get(id);
     assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
     const { result: reported, stop } = judgeEnd(input, {
       stop: this.#progress.get(id)?.isStopRefused === true ? null : held.stop,
@@ -777,7 +777,7 @@ export class Worker {
   #finish(entry: JournalEntry, ending: Omit<WorkEnd, 'finishedAtNs'>, now: Now, out: WorkerEffect[]): void {
     const end: WorkEnd = { finishedAtNs: now.wallNs, ...ending };
     const finished: Finished = { phase: 'finished', entry: { ...entry, end }, end, sentAtMs: null };
-    this.#executions.set(entry.id, finished);
+    this.#attempts.set(entry.id, finished);
     this.#starts.over(entry.id);
     this.#live.drop(entry.id);
     this.#leased.drop(entry.id);
@@ -800,7 +800,7 @@ export class Worker {
     this.#live.takeDue(now.monoMs, (part) => this.#send(part, out));
     this.#sendEnds(this.#resends.takeGathered(now.monoMs, this.#stop.isWanted), now, out);
     if (this.#resends.isDue(now.monoMs))
-      this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
+      this.#sendEnds(this.#resends.take(this.#attempts.values(), now.monoMs), now, out);
     if (this.#stop.isWanted) this.#releaseOutside(out);
     if (this.#hasLosses) this.#report(out);
     if (this.#handover.isWanted) this.#continueHandover(now, out);
@@ -815,7 +815,7 @@ export class Worker {
   }
 
   #finishStop(now: Now, out: WorkerEffect[]): void {
-    const awaitsCommits = this.#attached && [...this.#executions.values()].some(({ phase }) => phase === 'finished');
+    const awaitsCommits = this.#attached && [...this.#attempts.values()].some(({ phase }) => phase === 'finished');
     if (!this.#journal.isIdle || this.awaited.length > 0 || this.#awaitsHandover) this.#stop.postpone();
     else if (this.#stop.tryFinish(now.monoMs, awaitsCommits)) {
       if (this.#handover.isWanted && !this.#handover.isRecorded) out.push({ type: 'absenceUnrecorded' });
@@ -825,18 +825,18 @@ export class Worker {
 
   get #awaitsHandover(): boolean {
     if (!this.#handover.isWanted) return false;
-    const hasStopping = [...this.#executions.values()].some((held) => held.phase === 'running' && held.stop !== null);
+    const hasStopping = [...this.#attempts.values()].some((held) => held.phase === 'running' && held.stop !== null);
     // Only a single server has an endless lease.
     const isVoter = this.#options.isServer === true && !this.#lease.isEndless;
     return !this.#handover.mayExit({ hasStopping, isVoter });
   }
 
   /**
-   * Forgets all executions that have not begun. If they are still needed, the leader sends their start requests again.
+   * Forgets all attempts that have not begun. If they are still needed, the leader sends their start requests again.
    */
   #dropWaiting(): void {
     for (const id of this.#starts.takeWaiting()) {
-      this.#executions.delete(id);
+      this.#attempts.delete(id);
       this.#leased.drop(id);
     }
   }
@@ -856,7 +856,7 @@ export class Worker {
     if (step === 'over') for (const id of this.#leased.ids()) this.#revoke(id, out);
   }
 
-  /** Reports the end of the lease to the guard while there are executions that need the lease. */
+  /** Reports the end of the lease to the guard while there are attempts that need the lease. */
   #extendGuard(now: Now, out: WorkerEffect[]): void {
     const endMs = this.#leased.isEmpty ? null : this.#lease.endMs;
     if (endMs === this.#guardedUntilMs) return;

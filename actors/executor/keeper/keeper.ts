@@ -1,8 +1,8 @@
 import { assertNever } from '../../../src/common/assert.ts';
 import { countLines } from '../../../src/common/tail-buffer.ts';
-import { type ExecutionId, type WallNs, wallMsOf } from '../../../src/common/units.ts';
+import { type AttemptId, type WallNs, wallMsOf } from '../../../src/common/units.ts';
 import type { Timers } from '../../../src/platform/timers.ts';
-import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import type { AttemptHandle, Executor, ExecutorResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import { OutputClock } from '../../../src/state/outputs/outputs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { executorLimits } from '../core/limits.ts';
@@ -21,7 +21,7 @@ import { startWork, type Work } from './work.ts';
 export interface ResultStore {
   /** Returns false if that has failed. */
   write(result: StoredResult): boolean;
-  delete(id: ExecutionId): void;
+  delete(id: AttemptId): void;
 }
 
 export interface KeeperPorts {
@@ -41,7 +41,7 @@ interface Attempt {
   readonly facts: AttemptFacts;
   readonly clock: OutputClock;
   /** Null after the end. */
-  handle: ExecutionHandle | null;
+  handle: AttemptHandle | null;
   process: ProcessIdentity | null;
   writtenBytes: number;
   writtenLines: number;
@@ -59,7 +59,7 @@ interface Attempt {
  */
 export class Keeper {
   readonly #ports: KeeperPorts;
-  readonly #attempts = new Map<ExecutionId, Attempt>();
+  readonly #attempts = new Map<AttemptId, Attempt>();
   #node: LinkToNode | null = null;
   #leaseEndMs: number | null = null;
   #cancelLease: () => void = () => undefined;
@@ -166,7 +166,7 @@ export class Keeper {
     this.#ports.outputPassed?.(chunk.length);
   }
 
-  #ended(attempt: Attempt, result: ExecutionResult): void {
+  #ended(attempt: Attempt, result: ExecutorResult): void {
     // A service manager sends its signal to the keeper and its jobs together, so it may have ended the program.
     const isUntouched = result.hadEndedBeforeStop === true && this.#phase === 'serving';
     const { isRevoked, stoppedBy } = isUntouched ? ({ isRevoked: false, stoppedBy: 'nobody' } as const) : attempt;
@@ -188,12 +188,12 @@ export class Keeper {
     for (const attempt of this.#attempts.values()) this.#store(attempt);
   }
 
-  #forget(id: ExecutionId): void {
+  #forget(id: AttemptId): void {
     if (this.#attempts.get(id)?.isStored === true) this.#ports.results.delete(id);
     this.#attempts.delete(id);
   }
 
-  #follow(id: ExecutionId): void {
+  #follow(id: AttemptId): void {
     const attempt = this.#attempts.get(id);
     if (attempt === undefined) return;
     attempt.reader = 'behind';

@@ -1,10 +1,10 @@
 import { assertNever } from '../../../src/common/assert.ts';
 import { TailBuffer } from '../../../src/common/tail-buffer.ts';
-import type { ExecutionId } from '../../../src/common/units.ts';
+import type { AttemptId } from '../../../src/common/units.ts';
 import type { Timers } from '../../../src/platform/timers.ts';
-import type { ExecutionHandle, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import type { AttemptHandle, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { SkippedOutput } from '../core/live-output.ts';
-import type { AdoptedExecution } from '../core/types.ts';
+import type { AdoptedAttempt } from '../core/types.ts';
 import { Liveness } from './liveness.ts';
 import type { AttemptFacts, KeeperEvent, KeeperHello, KeptEnd, LinkToKeeper } from './messages.ts';
 import type { Work } from './work.ts';
@@ -55,9 +55,9 @@ export interface KeptEvents {
 
 interface Connection {
   readonly keeper: KeeperProcess;
-  readonly attempts: Set<ExecutionId>;
+  readonly attempts: Set<AttemptId>;
   /** Attempts that the keeper may forget, but doesn't know it yet. */
-  readonly journalled: ExecutionId[];
+  readonly journalled: AttemptId[];
   /** Null for a keeper of release 0.10, and for one that has ended. */
   liveness: Liveness | null;
   phase: 'open' | 'closing' | 'removed';
@@ -118,7 +118,7 @@ export class Keepers {
   }
 
   /** The attempts that older keepers had at the start. Each must be passed to `follow` or `discard`. */
-  found(): readonly AdoptedExecution[] {
+  found(): readonly AdoptedAttempt[] {
     return this.#ports.older.flatMap(({ hello: { attempts, leaseEndMs } }) => {
       const leaseMs = leaseEndMs === null ? null : leaseEndMs - this.#ports.machineMs();
       return attempts.map(({ facts, hasEnded }) => ({ ...facts, hasEnded, leaseMs }));
@@ -130,11 +130,11 @@ export class Keepers {
     facts: AttemptFacts,
     work: Work,
     events: KeptEvents,
-    startHere: (reason: string) => ExecutionHandle,
-  ): ExecutionHandle {
-    const begin = (): ExecutionHandle =>
+    startHere: (reason: string) => AttemptHandle,
+  ): AttemptHandle {
+    const begin = (): AttemptHandle =>
       this.#current === null ? startHere(this.#failure.reason) : this.#startIn(this.#current, facts, work, events);
-    let handle: ExecutionHandle | null = null;
+    let handle: AttemptHandle | null = null;
     const earlyStopsMs: number[] = [];
     this.#waiting.push(() => {
       handle = begin();
@@ -156,7 +156,7 @@ export class Keepers {
   }
 
   /** Takes over an attempt of an older keeper. */
-  follow(id: ExecutionId, events: KeptEvents): ExecutionHandle {
+  follow(id: AttemptId, events: KeptEvents): AttemptHandle {
     const attempt = this.#attempts.get(id);
     if (attempt === undefined) {
       this.#ports.timers.after(0, () => events.lost(null, ''));
@@ -168,7 +168,7 @@ export class Keepers {
   }
 
   /** Kills an attempt of an older keeper, and drops its result. */
-  discard(id: ExecutionId, done: () => void): void {
+  discard(id: AttemptId, done: () => void): void {
     const ignore = (): void => undefined;
     const ended = (): void => {
       this.forget(id);
@@ -178,7 +178,7 @@ export class Keepers {
   }
 
   /** Called when the result of an attempt is in the journal. Unknown IDs are ignored. */
-  forget(id: ExecutionId): void {
+  forget(id: AttemptId): void {
     const connection = this.#attempts.get(id)?.connection;
     if (connection === undefined) return;
     this.#attempts.delete(id);
@@ -274,7 +274,7 @@ export class Keepers {
     return attempt;
   }
 
-  #startIn(connection: Connection, facts: AttemptFacts, work: Work, events: KeptEvents): ExecutionHandle {
+  #startIn(connection: Connection, facts: AttemptFacts, work: Work, events: KeptEvents): AttemptHandle {
     const { webhookBody, ...request } = work.request;
     const body = webhookBody === undefined ? {} : { webhookBody };
     connection.keeper.link.send({ type: 'start', facts, work: JSON.stringify({ ...work, request }), ...body });
@@ -378,7 +378,7 @@ function sendJournalled({ keeper, journalled }: Connection): void {
   if (journalled.length > 0) keeper.link.send({ type: 'forget', ids: journalled.splice(0) });
 }
 
-const handleOf = (attempt: Attempt): ExecutionHandle => ({
+const handleOf = (attempt: Attempt): AttemptHandle => ({
   stop: (graceMs) => attempt.connection.keeper.link.send({ type: 'stop', id: attempt.facts.id, graceMs }),
   written: () => {
     const output = attempt.tail.bytes();

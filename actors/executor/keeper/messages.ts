@@ -1,4 +1,4 @@
-import type { ExecutionId, Stamp, WallNs } from '../../../src/common/units.ts';
+import type { AttemptId, Stamp, WallNs } from '../../../src/common/units.ts';
 import {
   amount,
   bytes,
@@ -15,9 +15,9 @@ import {
   tagged,
   text,
 } from '../../../src/encoding/shapes.ts';
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../src/state/jobs/executors.ts';
+import { resultDetails } from '../../../src/state/runs/attempts/attempt-result.ts';
 import { wayOfEnding } from '../../../src/state/runs/attempts/endings.ts';
-import { resultDetails } from '../../../src/state/runs/attempts/execution-result.ts';
 import { causes } from '../../../src/state/runs/records.ts';
 
 /*
@@ -28,7 +28,7 @@ import { causes } from '../../../src/state/runs/records.ts';
 /** Must be increased if a node of the previous release would misunderstand a keeper. Such a node kills the keeper. */
 export const keeperProtocol = 1;
 
-const id = text<ExecutionId>();
+const id = text<AttemptId>();
 
 /** What a node must know about an attempt to take it over, besides the entry in its journal. */
 const attemptFacts = record({
@@ -58,7 +58,7 @@ export const keeperOrder = tagged({
 export type KeeperOrder = Static<typeof keeperOrder>;
 
 /** The keeper turns `hadEndedBeforeStop` into `stoppedBy`. */
-const result = struct<Omit<ExecutionResult, 'hadEndedBeforeStop'>>({
+const result = struct<Omit<ExecutorResult, 'hadEndedBeforeStop'>>({
   success: flag,
   error: text(),
   output: bytes,

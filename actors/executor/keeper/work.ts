@@ -2,18 +2,13 @@ import { assert } from '../../../src/common/assert.ts';
 import { withMeaningOfExitCode } from '../../../src/executors/exit-codes.ts';
 import { passwordsInSettings, passwordsInVariables } from '../../../src/executors/job-passwords.ts';
 import { type OutputOrder, recordOutput } from '../../../src/executors/output-recorder.ts';
-import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  Executor,
-} from '../../../src/state/jobs/executors.ts';
+import type { AttemptEvents, AttemptHandle, AttemptRequest, Executor } from '../../../src/state/jobs/executors.ts';
 import { MaskedRun } from '../core/output-mask.ts';
 
 /** Everything that is needed to run an attempt, in the node or in a keeper. */
 export interface Work {
   readonly executor: string;
-  readonly request: ExecutionRequest;
+  readonly request: AttemptRequest;
   /** The texts to mask. */
   readonly secrets: readonly string[];
   /** Null if the output isn't written to a file. */
@@ -24,12 +19,12 @@ export interface Work {
 export function startWork(
   executors: ReadonlyMap<string, Executor>,
   { executor: name, request, secrets, recording }: Work,
-  events: ExecutionEvents,
-): ExecutionHandle {
+  events: AttemptEvents,
+): AttemptHandle {
   const executor = executors.get(name);
   assert(executor !== undefined, 'only executions with a known executor may be started');
   const recorded = recording === null ? events : recordOutput(recording, events);
-  const judged: ExecutionEvents = {
+  const judged: AttemptEvents = {
     ...recorded,
     ended: (result) => recorded.ended(withMeaningOfExitCode(result, request.config)),
   };

@@ -39,7 +39,7 @@ export const limits = {
   queueNoticeMs: 15_000,
   /**
    * A server without a leader may be cut off from the others, so it closes its connections after this time, and the agents
-   * try another one. Those with executions must do so before their leases end.
+   * try another one. Those with attempts must do so before their leases end.
    */
   leaderlessBusyMs: 5_000,
   leaderlessIdleMs: 30_000,

@@ -256,7 +256,7 @@ interface OldCluster {
 }
 
 /**
- * Reads the cluster's id and last term from the log and from this node's journal of executions. The new log needs them,
+ * Reads the cluster's id and last term from the log and from this node's journal of attempts. The new log needs them,
  * because nodes only follow a leader of the same cluster with a later term.
  */
 async function clusterOf(node: StoppedNode): Promise<OldCluster> {

@@ -10,10 +10,10 @@ import { findOverdueSince } from '../../../src/state/runs/deadlines/overdue.ts';
 import type { FateReads } from '../../../src/state/runs/deadlines/owed-times.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
 import { firstKeys } from '../../../src/state/runs/planned/find-plan.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { idOf } from './attempts.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
-import { idOf } from './executions.ts';
 
 /**
  * A new leader reads all jobs to find those with alarms, but only this many per second. That takes a few milliseconds.
@@ -28,7 +28,7 @@ interface AlarmReads extends DelayReads, FateReads {
   jobsAfter(name: string, limit: number): readonly JobRecord[];
   /** Returns the alarms of a job that its problems contain, and that are not over. */
   raisedAlarms(name: JobName): readonly JobAlarm[];
-  openExecutions(name: JobName): readonly ExecutionRecord[];
+  openAttempts(name: JobName): readonly AttemptRecord[];
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'dueTimes' | 'defaultTimezone' | 'offsetSeconds'>;
 }
@@ -122,9 +122,9 @@ export class Alarms {
         raised.push({ job: name, alarm: { ...given, raisedMs: nowMs, explanation: explain() } });
     };
     const { slowMs } = alarms;
-    if (slowMs !== null && job.executionsRunning > 0) {
-      const open = this.#reads.openExecutions(name).toSorted((a, b) => Number(a.startedAtNs - b.startedAtNs));
-      // A problem only stores this many alarms. Further executions are reported when these have ended.
+    if (slowMs !== null && job.attemptsRunning > 0) {
+      const open = this.#reads.openAttempts(name).toSorted((a, b) => Number(a.startedAtNs - b.startedAtNs));
+      // A problem only stores this many alarms. Further attempts are reported when these have ended.
       for (const record of open.slice(0, ALARMS_PER_JOB)) {
         const [sinceMs, execution] = [workingSinceMs(record, nowMs), idOf(record)];
         if (nowMs > sinceMs + slowMs)

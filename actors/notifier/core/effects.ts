@@ -1,5 +1,5 @@
 import type { WallMs } from '../../../src/common/units.ts';
-import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../src/notifications/notification.ts';
 import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { GeneralChannel } from './handed-messages.ts';
@@ -26,13 +26,13 @@ export type Effect =
   | ({ readonly type: 'notify' } & AddressedLetter)
   /** Makes an additional attempt for the messages in the outbox. */
   | { readonly type: 'retryNow' }
-  /** Notifies the channels for all jobs that an execution has begun or ended. */
-  | { readonly type: 'executionBegan'; readonly run: NotifiedExecution }
-  | { readonly type: 'executionEnded'; readonly run: NotifiedExecution; readonly ownerEmail: string }
+  /** Notifies the channels for all jobs that an attempt has begun or ended. */
+  | { readonly type: 'attemptBegan'; readonly run: NotifiedAttempt }
+  | { readonly type: 'attemptEnded'; readonly run: NotifiedAttempt; readonly ownerEmail: string }
   /** Only another server has the settings for this channel. */
   | {
       readonly type: 'handOver';
       readonly channel: GeneralChannel;
-      readonly run: NotifiedExecution;
+      readonly run: NotifiedAttempt;
       readonly ownerEmail: string;
     };

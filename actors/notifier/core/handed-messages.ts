@@ -1,5 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import type { MailThread, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { MailThread, NotifiedAttempt } from '../../../src/notifications/notification.ts';
 
 /** The notifications about all jobs, by the setting that enables them. */
 export const generalChannels = {
@@ -32,5 +32,5 @@ export type HandedMessage =
       readonly type: 'run';
       readonly channel: GeneralChannel;
       readonly ownerEmail: string;
-      readonly run: NotifiedExecution;
+      readonly run: NotifiedAttempt;
     };

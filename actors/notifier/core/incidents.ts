@@ -105,7 +105,7 @@ function areExplained(
       .audiencesOf(parent.name)
       .some(({ listener: { hash, topics } }) => hash === listener.hash && topics.has('failure'));
     if (hasProblem && isHeard) return true;
-    if (parent.blocked === null) return !hasProblem && parent.unrepeated !== null;
+    if (parent.blocked === null) return !hasProblem && parent.notDone !== null;
     const earlier = parent.blocked.parents.flatMap((at) => parentsOf(parent)[at] ?? []);
     return areExplained(sources, earlier, listener, seen);
   };

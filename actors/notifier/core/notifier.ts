@@ -2,7 +2,7 @@ import { assertNever } from '../../../src/common/assert.ts';
 import { oncePerKey } from '../../../src/common/caches.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
   type JobName,
   nodeOf,
   type Stamp,
@@ -14,7 +14,7 @@ import { withFields } from '../../../src/common/with-fields.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
 import { isForPeople, showsEvent } from '../../../src/notifications/named-webhooks.ts';
-import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../src/notifications/notification.ts';
 import {
   cpuNotification,
   failureNotification,
@@ -41,10 +41,11 @@ import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { findMissedKey } from '../../../src/state/runs/planned/missed-key.ts';
 import { countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import { hasDuePlans, hasOpenPlansOf } from '../../../src/state/runs/planned/plan-lists.ts';
-import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import {
   hasSucceeded,
@@ -54,8 +55,8 @@ import {
 } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { findAttempt } from '../../../src/state/runs/storage/attempt-reads.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import { concernsJob, idOf, notificationOf, outputText, soleAttempt, withOutput } from './attempts.ts';
 import { ChannelHealth } from './channel-health.ts';
 import { channelUses } from './channel-uses.ts';
 import { CombinedMessages } from './combined-messages.ts';
@@ -63,7 +64,6 @@ import type { DueProblems } from './due-problems.ts';
 import { millisecondsOf } from './durations.ts';
 import type { AddressedLetter, Effect, Letter } from './effects.ts';
 import { EventMessages } from './event-messages.ts';
-import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { IncidentMessages } from './incident-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
@@ -85,12 +85,12 @@ interface NotifierReads {
   job(name: JobName): JobRecord | undefined;
   /** Returns the last definition of a deleted job, and its permanent ID. */
   deletedJob(name: JobName): (Addressee & { readonly id: string }) | undefined;
-  /** All stored executions of a run. */
-  executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
-  openExecutions(job: JobName): readonly ExecutionRecord[];
+  /** All stored attempts of a run. */
+  executions(job: JobName, runStamp: Stamp): readonly AttemptRecord[];
+  openAttempts(job: JobName): readonly AttemptRecord[];
   /** The parameters of a run, with dates in place of their placeholders. */
   paramsOf(run: Run): StringMap;
-  output(execution: ExecutionRecord): Uint8Array;
+  output(attempt: AttemptRecord): Uint8Array;
   webhook(name: string): NamedWebhook | undefined;
   /** Whether another server has the settings for this channel. */
   hasChannelElsewhere(channel: GeneralChannel): boolean;
@@ -116,8 +116,8 @@ function collect(nowMs: WallMs, decide: (step: Step) => void): readonly Effect[]
   return out;
 }
 
-type Ended = Extract<Change, { type: 'executionEnded' }>;
-type Opened = Extract<Change, { type: 'executionOpened' }>;
+type Ended = Extract<Change, { type: 'attemptEnded' }>;
+type Opened = Extract<Change, { type: 'attemptOpened' }>;
 type RunEnded = Extract<Change, { type: 'launchEnded' }>;
 
 /**
@@ -145,10 +145,10 @@ export class NotifierCore {
   /** What each listener knew before the last recovery, by its hash. The end of the run follows immediately. */
   #recovered: { readonly event: Recovery; readonly told: ReadonlyMap<string, Knowledge> } | null = null;
   /**
-   * The last finished execution that is no longer stored, because its job was deleted. Its run is reported immediately
+   * The last finished attempt that is no longer stored, because its job was deleted. Its run is reported immediately
    * afterwards.
    */
-  #gone: NotifiedExecution | null = null;
+  #gone: NotifiedAttempt | null = null;
   /** The latest ephemeral jobs. They are deleted after a success, and their definitions are not stored. */
   readonly #ephemeral = new Map<JobName, Addressee>();
   /** Their permanent IDs, under which it is stored what recipients know of their failures. */
@@ -185,11 +185,11 @@ export class NotifierCore {
       job: (name) => reads.job(name),
       audiencesOf: (name) => this.#audiencesOf(name),
       run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
-      runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
+      runningAttempt: (job, id) => reads.openAttempts(job).find((one) => idOf(one) === id),
       countPlanRetries: (job) => countSleepers(reads.tables, job),
       hasPlansUnderWay: (job, atMs) => hasOpenPlansOf(reads.tables, job) || hasDuePlans(reads.tables, job, atMs),
       rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
-      undoneOf: (job) => unrepeatedRuns(reads.tables, job),
+      undoneOf: (job) => notDoneRuns(reads.tables, job),
       missedKeyOf: (note) => findMissedKey(reads.tables, note),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp)), reads),
     };
@@ -308,16 +308,16 @@ export class NotifierCore {
 
   #changed(step: Step, change: Change): void {
     switch (change.type) {
-      case 'executionOpened':
+      case 'attemptOpened':
         this.#opened(step, change);
         return;
-      case 'executionEnded':
+      case 'attemptEnded':
         this.#ended(step, change);
         return;
       case 'launchEnded':
         this.#runEnded(step, change);
         return;
-      case 'executionDropped':
+      case 'attemptDropped':
         if (change.end !== undefined) this.#endedAfterDeletion(step, change.end);
         return;
       case 'launchNoted':
@@ -335,11 +335,11 @@ export class NotifierCore {
       case 'jobSet':
       case 'workOpened':
       case 'workSetAside':
-      case 'executionStopping':
-      case 'executionWaiting':
+      case 'attemptStopping':
+      case 'attemptWaiting':
       case 'launchBegan':
       case 'duePassed':
-      case 'executionDetached':
+      case 'attemptDetached':
       case 'parentEnded':
       case 'poolFreed':
       case 'untaggedSet':
@@ -357,25 +357,25 @@ export class NotifierCore {
     }
   }
 
-  /** Reads an execution with its output. Returns null if it is no longer stored. */
-  run(job: JobName, runStamp: Stamp, id: string): NotifiedExecution | null {
-    const executions = this.#options.reads.executions(this.#storedName(job, id as ExecutionId), runStamp);
-    const record = executions.find((each) => idOf(each) === id);
-    return record === undefined ? null : this.#runOf(record, executions);
+  /** Reads an attempt with its output. Returns null if it is no longer stored. */
+  run(job: JobName, runStamp: Stamp, id: string): NotifiedAttempt | null {
+    const attempts = this.#options.reads.executions(this.#storedName(job, id as AttemptId), runStamp);
+    const record = attempts.find((each) => idOf(each) === id);
+    return record === undefined ? null : this.#runOf(record, attempts);
   }
 
   /** Like `run`, without the other attempts of the run, of which there may be thousands. */
-  attempt(job: JobName, id: ExecutionId): NotifiedExecution | null {
+  attempt(job: JobName, id: AttemptId): NotifiedAttempt | null {
     const record = this.#record(job, id);
     return record === undefined ? null : this.#runOf(record, [record]);
   }
 
-  #record(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
+  #record(job: JobName, id: AttemptId): AttemptRecord | undefined {
     return findAttempt(this.#options.reads.tables, this.#storedName(job, id), stampOf(id), nodeOf(id));
   }
 
   /** The attempts of a job with `per_node` belong to its instances. */
-  #storedName(job: JobName, id: ExecutionId): JobName {
+  #storedName(job: JobName, id: AttemptId): JobName {
     const isPerNode = !isInstanceName(job) && this.#options.reads.tables.get('perNodeJobs', job) !== undefined;
     return isPerNode ? instanceName(job, nodeOf(id)) : job;
   }
@@ -391,18 +391,18 @@ export class NotifierCore {
     return isGeneral || hasLimits || (notify === null ? ownerEmail !== '' : hasNotificationFor(notify, 'output'));
   }
 
-  #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
+  #runOf(record: AttemptRecord, attempts: readonly AttemptRecord[]): NotifiedAttempt {
     const output = this.#options.reads.output(record);
     const ending = readFailure({ outputPart: (_, start, end) => output.subarray(start, end) }, record);
-    const run = withOutput(record, output, executions);
+    const run = withOutput(record, output, attempts);
     return ending ? withFields(run, { ending }) : run;
   }
 
-  /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
-  #successOf(job: JobName, runStamp: Stamp): NotifiedExecution | null {
-    const executions = this.#options.reads.executions(job, runStamp);
-    const record = executions.findLast(isLateSuccess) ?? decisiveExecution(executions, 'succeeded');
-    if (record !== undefined) return this.#runOf(record, executions);
+  /** Returns the attempt that has made a run succeed. Null if it is no longer stored. */
+  #successOf(job: JobName, runStamp: Stamp): NotifiedAttempt | null {
+    const attempts = this.#options.reads.executions(job, runStamp);
+    const record = attempts.findLast(isLateSuccess) ?? decisiveAttempt(attempts, 'succeeded');
+    if (record !== undefined) return this.#runOf(record, attempts);
     return this.#gone?.runStamp === runStamp ? this.#gone : null;
   }
 
@@ -444,15 +444,15 @@ export class NotifierCore {
       const startedBy = stored?.startedBy;
       const start = { cause, scheduledAtMs, isTrial, ...(startedBy === undefined ? {} : { startedBy }) };
       const begun = { startedAtNs: assignedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
-      const run = soleExecution({ id, job, runStamp, attempt, output: '', ...start, ...begun });
-      step.out.push({ type: 'executionBegan', run });
+      const run = soleAttempt({ id, job, runStamp, attempt, output: '', ...start, ...begun });
+      step.out.push({ type: 'attemptBegan', run });
       this.#handOver(step, run, '', isTrial ? ['pre-webhook-endpoint'] : ['pre-webhook-endpoint', 'cronitor-endpoint']);
       const isReported = change.isReported === true && attempt === 1 && this.#isFirstStart(runStamp);
       if (isReported && !isTrial) this.#notify(step, runNotification('start', run));
     }
   }
 
-  #firstAttempt({ job, id, runStamp, attempt }: Opened['start']): ExecutionRecord | undefined {
+  #firstAttempt({ job, id, runStamp, attempt }: Opened['start']): AttemptRecord | undefined {
     return (attempt === 1 ? this.#record(job, id) : undefined) ?? this.#options.reads.executions(job, runStamp)[0];
   }
 
@@ -484,7 +484,7 @@ export class NotifierCore {
   }
 
   /** A deleted job has no problems, so the state has no event for the end of the run that was still in progress. */
-  #lastRunEnded(step: Step, run: NotifiedExecution, result: RunResult): void {
+  #lastRunEnded(step: Step, run: NotifiedAttempt, result: RunResult): void {
     const { job, runStamp, id: execution } = run;
     const [atMs, about] = [step.nowMs, { job, problem: undefined, order: Number.MAX_SAFE_INTEGER }];
     const failed = { state: 'failed', runStamp, dueMs: atMs, atMs, count: 1, execution } as const;
@@ -507,12 +507,12 @@ export class NotifierCore {
   }
 
   /** Reports the result of a last attempt. `isRecovery`: the owner gets an all-clear instead. */
-  #reportEnd(step: Step, run: NotifiedExecution, isRecovery = false): void {
+  #reportEnd(step: Step, run: NotifiedAttempt, isRecovery = false): void {
     const job = this.#job(run.job);
     const notify = job?.notify ?? null;
     const ownerEmail = notify === null ? (job?.ownerEmail ?? '') : '';
     const isCombined = this.#combinesOwnerMails;
-    step.out.push({ type: 'executionEnded', run, ownerEmail: isCombined ? '' : ownerEmail });
+    step.out.push({ type: 'attemptEnded', run, ownerEmail: isCombined ? '' : ownerEmail });
     if (isCombined && ownerEmail !== '' && run.outcome === 'success' && concernsJob(run) && !isRecovery)
       for (const owner of eachAddressOf({ type: 'mail', to: ownerEmail }))
         this.#post(step, owner, { notification: notificationOf(run) });
@@ -527,7 +527,7 @@ export class NotifierCore {
   }
 
   /** Lets other servers send notifications about all jobs if only they have the settings for them. */
-  #handOver(step: Step, run: NotifiedExecution, ownerEmail: string, channels: readonly GeneralChannel[]): void {
+  #handOver(step: Step, run: NotifiedAttempt, ownerEmail: string, channels: readonly GeneralChannel[]): void {
     for (const channel of channels) {
       if (!hasChannel(this.#settings, channel) && this.#options.reads.hasChannelElsewhere(channel))
         step.out.push({ type: 'handOver', channel, run, ownerEmail });
@@ -535,10 +535,10 @@ export class NotifierCore {
   }
 
   /**
-   * Reports if the execution has used more memory or processor time than the job allows, or has succeeded unusually
+   * Reports if the attempt has used more memory or processor time than the job allows, or has succeeded unusually
    * early.
    */
-  #checkUsage(step: Step, run: NotifiedExecution): void {
+  #checkUsage(step: Step, run: NotifiedAttempt): void {
     if (run.isTrial === true) return;
     const { memoryOver = null, cpuOver = null, fasterThan = null } = this.#job(run.job)?.notify ?? noPolicy;
     const tookMs = Number((run.finishedAtNs - run.startedAtNs) / 1_000_000n);
@@ -564,14 +564,14 @@ export class NotifierCore {
   #runEnded(step: Step, { job: name, runStamp, status, result, ...change }: RunEnded): void {
     const isCorrection = change.isCorrection === true;
     if (result === null || (isCorrection && result !== 'succeeded')) return;
-    const executions = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
-    if (isFailedStatus(status)) this.#reportDroppedRetries(step, name, executions);
+    const attempts = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
+    if (isFailedStatus(status)) this.#reportDroppedRetries(step, name, attempts);
     // The failure of a job that still exists is reported as an event of its problem.
     if (isFailedResult(result) && change.dropped === undefined) return;
-    // A correction is about the execution whose success was reported late, even if others have succeeded before.
-    const corrected = isCorrection ? executions.findLast(isLateSuccess) : undefined;
-    const record = corrected ?? decisiveExecution(executions, result);
-    const run = record === undefined ? this.#gone : this.#runOf(record, executions);
+    // A correction is about the attempt whose success was reported late, even if others have succeeded before.
+    const corrected = isCorrection ? attempts.findLast(isLateSuccess) : undefined;
+    const record = corrected ?? decisiveAttempt(attempts, result);
+    const run = record === undefined ? this.#gone : this.#runOf(record, attempts);
     if (run === null || run.runStamp !== runStamp) return;
     if (isCorrection) this.#reportEnd(step, run, this.#recovered?.event.runStamp === runStamp);
     if (change.dropped !== undefined && run.isTrial !== true) this.#lastRunEnded(step, run, result);
@@ -579,8 +579,8 @@ export class NotifierCore {
       this.#reportResult(step, run, result, change.hadNothingToDo);
   }
 
-  /** Reports that a run has succeeded, or was stopped. `run`: the execution that determined the result. */
-  #reportResult(step: Step, run: NotifiedExecution, result: RunResult, hadNothingToDo = false): void {
+  /** Reports that a run has succeeded, or was stopped. `run`: the attempt that determined the result. */
+  #reportResult(step: Step, run: NotifiedAttempt, result: RunResult, hadNothingToDo = false): void {
     if (run.isTrial === true || isFailedResult(result)) return;
     if (isStoppedResult(result)) {
       this.#notify(step, stoppedNotification(run));
@@ -605,14 +605,14 @@ export class NotifierCore {
    * Reports the failed attempts of a run that were going to be retried, but whose retries were dropped: their node is
    * gone, or the next run has replaced them. The other failures were reported when they happened.
    */
-  #reportDroppedRetries(step: Step, name: JobName, executions: readonly ExecutionRecord[]): void {
+  #reportDroppedRetries(step: Step, name: JobName, attempts: readonly AttemptRecord[]): void {
     const job = this.#options.reads.job(name);
     // If the attempt ended while another server was the leader, the job's settings show whether a retry was planned.
-    const wasRetried = (record: ExecutionRecord): boolean =>
+    const wasRetried = (record: AttemptRecord): boolean =>
       this.#failedAttempts.get(idOf(record)) ?? (job !== undefined && allowsRetry(job, record));
-    const retried = executions.filter((record) => record.attempt > 1 || wasRetried(record));
+    const retried = attempts.filter((record) => record.attempt > 1 || wasRetried(record));
     for (const record of lastAttempts(retried))
-      if (wasRetried(record)) this.#reportEnd(step, this.#runOf(record, executions));
+      if (wasRetried(record)) this.#reportEnd(step, this.#runOf(record, attempts));
   }
 
   #noted(step: Step, note: RunNote): void {
@@ -621,7 +621,7 @@ export class NotifierCore {
   }
 
   /** Returns the message about a run to a recipient that is not in the job's `notify` setting. */
-  reportRun(recipient: Recipient, run: NotifiedExecution, nowMs: WallMs): readonly Effect[] {
+  reportRun(recipient: Recipient, run: NotifiedAttempt, nowMs: WallMs): readonly Effect[] {
     return collect(nowMs, (step) => this.#post(step, recipient, { notification: notificationOf(run) }));
   }
 
@@ -705,19 +705,18 @@ function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
   }
 }
 
-/** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */
-function decisiveExecution(executions: readonly ExecutionRecord[], result: RunResult): ExecutionRecord | undefined {
+/** Returns the attempt that explains the result of a run. Undefined if it is no longer stored. */
+function decisiveAttempt(attempts: readonly AttemptRecord[], result: RunResult): AttemptRecord | undefined {
   // A rollout can be stopped between two nodes.
-  if (isStoppedResult(result)) return executions.findLast(wasStopped) ?? executions.at(-1);
-  if (isFailedResult(result))
-    return lastAttempts(executions).find((record) => !hasSucceeded(record)) ?? executions.at(-1);
-  return executions.findLast(hasSucceeded);
+  if (isStoppedResult(result)) return attempts.findLast(wasStopped) ?? attempts.at(-1);
+  if (isFailedResult(result)) return lastAttempts(attempts).find((record) => !hasSucceeded(record)) ?? attempts.at(-1);
+  return attempts.findLast(hasSucceeded);
 }
 
-const isLateSuccess = ({ state }: ExecutionRecord): boolean => state.type === 'corrected' && state.result === 'success';
+const isLateSuccess = ({ state }: AttemptRecord): boolean => state.type === 'corrected' && state.result === 'success';
 
 /** Whether the attempt was unsuccessful, and the job's settings allow another one. */
-const allowsRetry = ({ retries, onLost }: JobRecord, { state, attempt }: ExecutionRecord): boolean =>
+const allowsRetry = ({ retries, onLost }: JobRecord, { state, attempt }: AttemptRecord): boolean =>
   state.result === 'lost' ? onLost === 'rerun' : state.result === 'failed' && attempt <= retries;
 
 const noPolicy: NotifyPolicy = { on: [], to: [] };
@@ -734,11 +733,11 @@ function describeInput(run: Run | undefined, reads: NotifierReads): readonly str
 }
 
 /**
- * Returns an execution that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its
+ * Returns an attempt that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its
  * output.
  */
-function goneRun(change: Ended): NotifiedExecution {
+function goneRun(change: Ended): NotifiedAttempt {
   const { output, measured } = change.ephemeral ?? {};
   const text = output === undefined ? '' : outputText(output);
-  return soleExecution({ ...change, output: text, ...(measured === undefined ? {} : { measured }) });
+  return soleAttempt({ ...change, output: text, ...(measured === undefined ? {} : { measured }) });
 }

@@ -1,5 +1,5 @@
 import {
-  type ExecutionId,
+  type AttemptId,
   type JobName,
   jobName,
   nodeOf,
@@ -12,7 +12,7 @@ import {
 } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import { headlineOf, type JobLabel, zoneSuffix } from '../../../src/notifications/message-texts.ts';
-import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../src/notifications/notification.ts';
 import {
   alarmNotification,
   failureNotification,
@@ -38,24 +38,24 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
+import { countNotDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, LateStartCause, RunNote } from '../../../src/state/runs/records.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { AttemptRecord, LateStartCause, RunNote } from '../../../src/state/runs/records.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
-import { soleExecution } from './executions.ts';
+import { soleAttempt } from './attempts.ts';
 import { countJobs, type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
 
 export interface TextSources {
   job(name: JobName): JobRecord | undefined;
-  /** Reads an execution with its output. Without an ID, the one that explains the result of the run. */
-  run(job: JobName, runStamp: Stamp, id?: string): NotifiedExecution | null;
-  runningExecution(job: JobName, id: string): ExecutionRecord | undefined;
+  /** Reads an attempt with its output. Without an ID, the one that explains the result of the run. */
+  run(job: JobName, runStamp: Stamp, id?: string): NotifiedAttempt | null;
+  runningAttempt(job: JobName, id: string): AttemptRecord | undefined;
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
   /** Reads the whole list of a job's runs that are not done. */
-  undoneOf(job: JobName): readonly UnrepeatedRun[];
+  undoneOf(job: JobName): readonly NotDoneRun[];
   missedKeyOf(note: Omit<RunNote, 'kind'>): string | undefined;
   rowsOf(job: JobName): readonly NodeRow[];
   countPlanRetries(job: JobName): number;
@@ -74,8 +74,8 @@ export interface NewsItem {
 /** How a message relates to the earlier ones. `more`: these jobs are new. `again`: they were reported before. */
 export type Sequel = 'first' | 'more' | 'again' | 'relapse' | 'reminder';
 
-/** Stands for an execution that retention has deleted, or whose output isn't needed. */
-function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
+/** Stands for an attempt that retention has deleted, or whose output isn't needed. */
+function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedAttempt {
   const { run, node, attempt, startedMs, line, way, cause } = evidence;
   const error = errorOfRun(evidence);
   const failure = run.state === 'lost' ? 'lost' : 'failed';
@@ -90,7 +90,7 @@ function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedExecution {
     cause: named?.line ?? named?.error ?? named?.status ?? named?.signal ?? '',
     key: cause?.key ?? '',
   };
-  return soleExecution({
+  return soleAttempt({
     ...ended,
     id,
     job,
@@ -197,11 +197,11 @@ function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node 
   return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);
 }
 
-function slowRun(sources: TextSources, job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
-  const { runStamp = stamp(0n), attempt = 1 } = sources.runningExecution(job, execution) ?? {};
-  const node = nodeOf(execution as ExecutionId);
+function slowRun(sources: TextSources, job: JobName, { execution, sinceMs }: JobAlarm): NotifiedAttempt {
+  const { runStamp = stamp(0n), attempt = 1 } = sources.runningAttempt(job, execution) ?? {};
+  const node = nodeOf(execution as AttemptId);
   const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
-  return soleExecution({ ...begun, id: execution, job, runStamp, attempt, output: '' });
+  return soleAttempt({ ...begun, id: execution, job, runStamp, attempt, output: '' });
 }
 
 /** Returns the message about jobs that a problem affects. `isOver`: whether all of them have succeeded since. */
@@ -437,7 +437,7 @@ function errorsOf(items: readonly NewsItem[]): readonly string[] {
 function countUndone(sources: TextSources, jobs: readonly AffectedJob[]): number {
   const countOf = (name: JobName): number => {
     const job = sources.job(name);
-    if (job?.perNode !== true) return countUnrepeated(job ?? { unrepeated: null });
+    if (job?.perNode !== true) return countNotDoneRuns(job ?? { notDone: null });
     return sources.rowsOf(name).reduce((sum, { node }) => sum + countOf(instanceName(name, node)), 0);
   };
   return jobs.reduce((sum, { job }) => sum + countOf(job), 0);

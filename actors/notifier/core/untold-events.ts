@@ -3,9 +3,9 @@ import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
+import { hasNotDoneInProblem } from '../../../src/state/problems/not-done-work.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob } from '../../../src/state/problems/records.ts';
-import { hasUnrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { ENDED_MS } from './due-problems.ts';
 import type { Listener } from './listeners.ts';
 import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
@@ -57,7 +57,7 @@ function isUnheardAndOwed(
   { hash }: Listener,
 ): boolean {
   const problem = recipients.last(id, hash) === undefined ? state.get('problems', id) : undefined;
-  return problem !== undefined && hasUnrepeatedInProblem(state, problem, affected);
+  return problem !== undefined && hasNotDoneInProblem(state, problem, affected);
 }
 
 /**

@@ -15,8 +15,8 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
-import { expiryOf, NEVER_MS } from '../../../src/state/runs/unrepeated/expiry.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
+import { expiryOf, NEVER_MS } from '../../../src/state/runs/not-done/expiry.ts';
+import { notDoneParts } from '../../../src/state/runs/not-done/long-lists.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { AddressedLetter } from './effects.ts';
 import type { Listener } from './listeners.ts';
@@ -154,7 +154,7 @@ export class WeeklySummary {
   *#addOwedWork(lines: Lines, beforeMs: number, times: LocalTimes): Generator<void> {
     let read = 0;
     const byJob = new Map<JobName, { readonly runs: number; readonly sinceMs: WallMs }>();
-    for (const runs of unrepeatedParts(this.#sources.state)) {
+    for (const runs of notDoneParts(this.#sources.state)) {
       const job = runs[0] && this.#sources.job(runs[0].job);
       // Work that is about to expire needs nobody.
       const owed = runs.filter((run) => expiryOf(job, run) === NEVER_MS);

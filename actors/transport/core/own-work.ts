@@ -1,18 +1,18 @@
-import { type ExecutionId, type NodeName, nodeOf } from '../../../src/common/units.ts';
+import { type AttemptId, type NodeName, nodeOf } from '../../../src/common/units.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { LeaderRequest, WorkerEvent } from '../../../src/state/runs/attempts/node-messages.ts';
 
 const limits = {
-  /** How many unanswered requests, and executions of other nodes, are remembered for each agent. */
+  /** How many unanswered requests, and attempts of other nodes, are remembered for each agent. */
   rememberedPerAgent: 1_024,
-  /** Longer than every ID of an execution, and short enough to be looked up in the store. */
+  /** Longer than every ID of an attempt, and short enough to be looked up in the store. */
   idBytes: 900,
 } as const;
 
-const isExecutionId = (id: string): boolean => /^\d{1,19}-./.test(id) && Buffer.byteLength(id) <= limits.idBytes;
+const isAttemptId = (id: string): boolean => /^\d{1,19}-./.test(id) && Buffer.byteLength(id) <= limits.idBytes;
 
-/** The IDs of executions that the leader parses, even if they aren't open. */
+/** The IDs of attempts that the leader parses, even if they aren't open. */
 function idsIn(message: WorkerEvent): readonly string[] {
   if (message.type === 'executionFinished') return [message.id];
   if (message.type !== 'workerReport') return [];
@@ -26,11 +26,11 @@ export function hasValidNames({ to, replyTo, body }: Envelope): boolean {
   if (to !== 'dispatcher' || replyTo !== undefined) return true;
   const message = body as WorkerEvent;
   const job = message.type === 'executionFinished' ? message.job : null;
-  return idsIn(message).every(isExecutionId) && (job === null || isJobName(job));
+  return idsIn(message).every(isAttemptId) && (job === null || isJobName(job));
 }
 
 /**
- * Whether a message from an agent is about this agent or its executions. The ID of an execution ends with the name of
+ * Whether a message from an agent is about this agent or its attempts. The ID of an attempt ends with the name of
  * its node.
  */
 function isOfOwnWork({ body }: Envelope, node: string): boolean {
@@ -39,10 +39,10 @@ function isOfOwnWork({ body }: Envelope, node: string): boolean {
   return !('id' in body) || String(body.id).replace(/^\d+-/, '') === node;
 }
 
-/** What this server has entrusted to agents of either kind, beyond their own executions. They may only speak about that. */
+/** What this server has entrusted to agents of either kind, beyond their own attempts. They may only speak about that. */
 export class Entrusted {
   readonly #asks = new Map<NodeName, Set<string>>();
-  /** Executions outside of the nodes, which an agent watches in the place of a failed node. */
+  /** Attempts outside of the nodes, which an agent watches in the place of a failed node. */
   readonly #watched = new Map<NodeName, Set<string>>();
 
   sent(agent: NodeName, { from, askId, body }: Envelope): void {
@@ -74,7 +74,7 @@ export class Entrusted {
 const isStart = (body: unknown): body is Extract<LeaderRequest, { type: 'start' }> =>
   body instanceof Object && 'type' in body && body.type === 'start';
 
-const startedBy = (body: unknown): ExecutionId | null => (isStart(body) ? body.start.id : null);
+const startedBy = (body: unknown): AttemptId | null => (isStart(body) ? body.start.id : null);
 
 function remember(all: Map<NodeName, Set<string>>, agent: NodeName, key: string): void {
   const keys = all.get(agent) ?? new Set();

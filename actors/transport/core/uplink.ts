@@ -1,4 +1,4 @@
-import { type ExecutionId, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
+import { type AttemptId, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
@@ -28,7 +28,7 @@ export const limits = {
   /** Agents with running jobs return within this time, even if there are thousands. */
   busySpreadMs: 1_500,
   /**
-   * Data that arrives after a longer silence is dropped, because the process was suspended. It may start an execution that
+   * Data that arrives after a longer silence is dropped, because the process was suspended. It may start an attempt that
    * the leader has recorded as lost by now.
    */
   staleMs: 29_500,
@@ -69,7 +69,7 @@ export type UplinkEffect =
   | { readonly type: 'lost'; readonly url: string; readonly why: string }
   | { readonly type: 'failed'; readonly url: string; readonly why: string }
   | { readonly type: 'clockDiffers'; readonly aheadMs: number }
-  /** The node must stop its executions, and exit. */
+  /** The node must stop its attempts, and exit. */
   | { readonly type: 'giveUp'; readonly why: string };
 
 type Phase =
@@ -140,9 +140,9 @@ export class Uplink {
     return this.isOpen;
   }
 
-  /** Called when the leader has stored the results of these executions. */
-  committed(executions: readonly ExecutionId[]): void {
-    if (this.#phase.type === 'open') this.#phase.outbox.committed(executions);
+  /** Called when the leader has stored the results of these attempts. */
+  committed(attempts: readonly AttemptId[]): void {
+    if (this.#phase.type === 'open') this.#phase.outbox.committed(attempts);
   }
 
   stored(now: Times, isStored: boolean): void {

@@ -6,7 +6,7 @@ import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = ['TOKEN', 'ROLE', 'JOBS', 'CREATED', 'EXPIRES'];

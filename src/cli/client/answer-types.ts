@@ -40,8 +40,8 @@ export type ObjectIn<Body> = unknown extends Body ? JsonObject : Extract<Body, o
 /** An entry of the list in a response. */
 export type ItemIn<Body> = Body extends readonly (infer Item)[] ? Item : JsonObject;
 
-/** An execution in any response. */
-export type AnyExecution =
+/** An attempt in any response. */
+export type AnyAttempt =
   | Answer<'GET /v1/jobs/{job}/executions/{execution}'>
   | Listed<'GET /v1/jobs/{job}/executions'>
   | Listed<'GET /v1/executions'>;

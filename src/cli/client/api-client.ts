@@ -127,7 +127,7 @@ export function objectsIn<Body>(answer: ApiAnswer<Body>): readonly ItemIn<Body>[
 }
 
 /**
- * Matches the `group` of an execution in JSON. It is a number with 19 digits, which is too large for a JavaScript
+ * Matches the `group` of an attempt in JSON. It is a number with 19 digits, which is too large for a JavaScript
  * number, so it is converted to a string. The expression can't match text within a JSON string, because quotes are
  * escaped there.
  */

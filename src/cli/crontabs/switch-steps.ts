@@ -6,7 +6,7 @@ import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import { importKeysOf, jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, messageOf, untilInterrupted } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { wordOf } from '../show/shell-words.ts';
 import { quantity } from '../show/words.ts';
 

@@ -4,7 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 
 interface UrlOptions extends ApiOptions {
   readonly replace?: true;

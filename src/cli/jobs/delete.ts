@@ -3,7 +3,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, forEachJob } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { idOf, jobPath } from '../runs/execution-requests.ts';
+import { idOf, jobPath } from '../runs/attempt-requests.ts';
 import { checkOnServer } from './job-checks.ts';
 import { describeDeletedWork } from './remaining-work.ts';
 
@@ -42,7 +42,7 @@ async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteO
   });
 }
 
-/** Describes the executions of a deleted job that are still running. Empty if there are none. */
+/** Describes the attempts of a deleted job that are still running. Empty if there are none. */
 async function stillRunning(client: ApiClient, name: string): Promise<string> {
   const path = jobPath(name, '/executions?output_size_limit=0');
   const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });

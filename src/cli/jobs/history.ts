@@ -6,7 +6,7 @@ import type { Listed } from '../client/answer-types.ts';
 import { objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, forEachJob, showAnswer } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { readPlanLines } from '../runs/planned-runs.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { shownTime } from '../show/table.ts';

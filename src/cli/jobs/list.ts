@@ -18,7 +18,7 @@ import {
 } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { jobNotes } from '../runs/failure-notes.ts';
-import { healthText } from '../runs/unrepeated.ts';
+import { healthText } from '../runs/not-done.ts';
 import { isPaused, markedNext, timingText } from '../schedules/next.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';

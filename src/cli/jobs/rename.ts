@@ -4,7 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import type { Plan } from './apply/plan.ts';
 
 interface RenameOptions extends ApiOptions {

@@ -9,7 +9,7 @@ import { usualSettings } from '../../state/jobs/spelling/usual-forms.ts';
 import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import type { SelectorOptions } from '../program/shared.ts';
 import { CliError } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 
 /* What a key such as `timeout` stores depends on the executor, so `jobs change` reads it for each job. */
 

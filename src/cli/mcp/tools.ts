@@ -5,7 +5,7 @@ import type { Role } from '../../state/access/records.ts';
 import { endedStatuses } from '../../state/runs/records.ts';
 import { type ApiClient, codeOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { CliError } from '../program/types.ts';
-import { executionPath, jobPath } from '../runs/execution-requests.ts';
+import { attemptPath, jobPath } from '../runs/attempt-requests.ts';
 
 /** A tool for an assistant. It sends requests to the public API, so the server checks the permissions of the token. */
 export interface AssistantTool<Input extends z.ZodRawShape = z.ZodRawShape> {
@@ -130,7 +130,7 @@ export const assistantTools: readonly AssistantTool[] = [
     },
     role: 'viewer',
     call: (client, { job, run, from, limit }) =>
-      get(client, executionPath(job, run, `/lines${queryOf({ from, limit })}`), `run ${run}`),
+      get(client, attemptPath(job, run, `/lines${queryOf({ from, limit })}`), `run ${run}`),
   }),
   tool({
     name: 'search_log',
@@ -144,7 +144,7 @@ export const assistantTools: readonly AssistantTool[] = [
     },
     role: 'viewer',
     call: (client, { job, run, text, after }) =>
-      get(client, executionPath(job, run, `/matches${queryOf({ text, after })}`), `run ${run}`),
+      get(client, attemptPath(job, run, `/matches${queryOf({ text, after })}`), `run ${run}`),
   }),
   tool({
     name: 'list_schedule',
@@ -182,7 +182,7 @@ export const assistantTools: readonly AssistantTool[] = [
       const about = `run ${run}`;
       // list_runs_of_job returns the IDs of attempts, which end with the name of a node.
       const attempt = run.includes('-')
-        ? await client.ask({ method: 'GET', path: executionPath(job, run, '?run'), about })
+        ? await client.ask({ method: 'GET', path: attemptPath(job, run, '?run'), about })
         : null;
       const body = JSON.stringify({ run: attempt === null ? run : textOf(objectIn(attempt), 'run') });
       const answer = await client.ask({ method: 'POST', path: jobPath(job, '/stop'), body, about });

@@ -2,7 +2,7 @@ import type { JsonObject } from '../../encoding/json-object.ts';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, listOf, objectIn, objectsOf } from '../client/api-client.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { quantity } from '../show/words.ts';
 
 /** Returns the hint that the failures of some jobs would notify nobody. */

@@ -5,7 +5,7 @@ import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, isRunning, jobPath, reportHttpStatus } from '../runs/execution-requests.ts';
+import { attemptPath, attemptsOfRun, idOf, isRunning, jobPath, reportHttpStatus } from '../runs/attempt-requests.ts';
 import { readJobNodes } from '../runs/node-requests.ts';
 import { commandForKey, readAttemptOfKey } from '../runs/planned-key.ts';
 import { describeRest } from './missing-output.ts';
@@ -28,9 +28,7 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
       .option('--key <key>', 'Instead of an attempt: the latest attempt of the planned run with this key')
       .option('--full', 'If only the end of the output is stored, fetch all of it from its node')
       .option('-f, --follow', 'Show new output until the attempt ends. The exit code is 5 if it fails'),
-  ).action((job: string, execution: string | undefined, options: LogsOptions) =>
-    showOutput(job, execution, options, host),
-  );
+  ).action((job: string, attempt: string | undefined, options: LogsOptions) => showOutput(job, attempt, options, host));
 }
 
 async function showOutput(
@@ -45,19 +43,19 @@ async function showOutput(
   if (key !== undefined && given !== undefined)
     throw new CliError("logs: --key selects the attempt, so it can't be combined with the ID of one");
   await withApi(api, host, async (client) => {
-    const execution = key === undefined ? given : await readAttemptOfKey(client, job, key);
+    const attempt = key === undefined ? given : await readAttemptOfKey(client, job, key);
     if (follow) {
-      await followOutput(client, job, execution ?? null, host);
+      await followOutput(client, job, attempt ?? null, host);
       return;
     }
-    const id = execution ?? (await newestExecution(client, job, host));
+    const id = attempt ?? (await newestAttempt(client, job, host));
     if (full) {
       await printWholeOutput(client, job, id, host);
       return;
     }
     const answer = await client.ask({
       method: 'GET',
-      path: executionPath(job, id),
+      path: attemptPath(job, id),
       about: `attempt ${visible(id)} of job ${visible(job)}`,
     });
     const found = objectIn(answer);
@@ -89,7 +87,7 @@ const replacementCharacter = '\ufffd';
 /** Returns the output as the original bytes. Null if the execution is still running, or if the server is Dkron. */
 async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint8Array | null> {
   const pieces: Uint8Array[] = [];
-  const request = { method: 'GET', path: executionPath(job, id, '/output'), about: 'output' } as const;
+  const request = { method: 'GET', path: attemptPath(job, id, '/output'), about: 'output' } as const;
   try {
     for await (const piece of client.follow(request, new AbortController().signal)) pieces.push(piece);
     return Buffer.concat(pieces);
@@ -102,7 +100,7 @@ async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint
 /** An older output gets its date, because it could be mistaken for that of a run that was missed. */
 const RECENT_OUTPUT_MS = 12 * 3_600_000;
 
-async function newestExecution(client: ApiClient, job: string, host: CliHost): Promise<string> {
+async function newestAttempt(client: ApiClient, job: string, host: CliHost): Promise<string> {
   const shown = visible(job);
   const nodes = await readJobNodes(client, job);
   const [group] = nodes?.groups.filter(({ state }) => state === 'failed' || state === 'lost') ?? [];
@@ -112,7 +110,7 @@ async function newestExecution(client: ApiClient, job: string, host: CliHost): P
     host.output.error(`Output of ${shown} on ${visible(node)}, ${which}. For all nodes: carillon status ${shown}\n`);
     return execution;
   }
-  const [newest] = await executionsOf(client, job);
+  const [newest] = await attemptsOfRun(client, job);
   if (newest === undefined) {
     const stored = objectIn(await client.ask({ method: 'GET', path: jobPath(job), about: `job ${shown}` }));
     const hasRun = numberOf(stored, 'success_count') + numberOf(stored, 'error_count') > 0;

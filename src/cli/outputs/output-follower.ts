@@ -1,19 +1,19 @@
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import type { Answer, AnyExecution } from '../client/answer-types.ts';
+import type { Answer, AnyAttempt } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import { pausesOfPolling } from '../client/polling.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import {
-  executionPath,
-  executionsOf,
+  attemptPath,
+  attemptsOfRun,
   idOf,
   isGone,
   isRunning,
   jobPath,
   reportHttpStatus,
   reportWarnings,
-} from '../runs/execution-requests.ts';
+} from '../runs/attempt-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { withMessagesOnNewLines } from './new-lines.ts';
 import { OutputPrinter } from './output-printer.ts';
@@ -25,13 +25,13 @@ const newline = 10;
 const skippedNote = /^\[carillon: (\d+) bytes were skipped\]$/gm;
 
 /**
- * Prints the output of an execution until it ends. `execution`: null for the newest running execution or, if there is
- * none, the next one that starts. Throws an error if the execution fails.
+ * Prints the output of an attempt until it ends. `execution`: null for the newest running attempt or, if there is
+ * none, the next one that starts. Throws an error if the attempt fails.
  */
 export async function followOutput(
   client: ApiClient,
   job: string,
-  execution: string | null,
+  attempt: string | null,
   host: CliHost,
 ): Promise<void> {
   const request = { method: 'GET', path: jobPath(job), about: `job ${visible(job)}` } as const;
@@ -39,14 +39,14 @@ export async function followOutput(
   const lineHost = withMessagesOnNewLines(host);
   await untilInterrupted(host, async (signal) => {
     try {
-      const id = execution ?? (await runningExecution(client, job, host, signal));
+      const id = attempt ?? (await runningAttempt(client, job, host, signal));
       const ended = id === null ? null : await new Follower(client, job, id, lineHost, signal).untilEnd('skip');
       if (id === null || ended === null) throw new CliError([], exitCodes.interrupted);
       if (ended.success === true) return;
       lineHost.endLine();
       throw new CliError(`attempt ${visible(id)} failed`, exitCodes.jobFailed);
     } catch (error) {
-      // An ephemeral job is deleted after its success, together with its executions.
+      // An ephemeral job is deleted after its success, together with its attempts.
       const isNotFound = error instanceof CliError && error.exitCode === exitCodes.notFound;
       if (ephemeral !== true || !isNotFound || !(await isGone(client, job))) throw error;
     }
@@ -54,7 +54,7 @@ export async function followOutput(
 }
 
 /**
- * Prints the output of a run until it ends, including its retries. If it has several executions, their outputs are
+ * Prints the output of a run until it ends, including its retries. If it has several attempts, their outputs are
  * printed one after the other. Returns the finished run. Null if interrupted, or if the run is no longer stored.
  */
 export const followRun = (
@@ -103,7 +103,7 @@ export async function printRun(
       told = answerText;
       await pause();
     } catch (error) {
-      // An ephemeral job is deleted after its success, together with its executions. The next request shows whether the
+      // An ephemeral job is deleted after its success, together with its attempts. The next request shows whether the
       // run still exists.
       if (error instanceof CliError && error.exitCode === exitCodes.notFound) continue;
       retries.excuse(error);
@@ -122,20 +122,20 @@ const hasEnded = (run: Answer<'GET /v1/runs/{run}'>): boolean =>
 const isMessageNext = ({ state, absence }: Answer<'GET /v1/runs/{run}'>, namesNodes: boolean): boolean =>
   namesNodes || state !== 'succeeded' || absence !== undefined;
 
-const describeAttempt = (attempt: AnyExecution): string =>
+const describeAttempt = (attempt: AnyAttempt): string =>
   `Attempt ${numberOf(attempt, 'attempt')} on ${visible(textOf(attempt, 'node_name'))}:`;
 
 /**
- * Returns the ID of the newest running execution, or waits for the next one. The next one is found even if it starts
+ * Returns the ID of the newest running attempt, or waits for the next one. The next one is found even if it starts
  * and ends between two requests. Null if interrupted.
  */
-async function runningExecution(
+async function runningAttempt(
   client: ApiClient,
   job: string,
   host: CliHost,
   signal: AbortSignal,
 ): Promise<string | null> {
-  const atFirst = await executionsOf(client, job);
+  const atFirst = await attemptsOfRun(client, job);
   const running = atFirst.find(isRunning);
   if (running !== undefined) return idOf(running);
   host.output.error(`${visible(job)} is not running; waiting for the next run (Ctrl-C to exit)\n`);
@@ -144,7 +144,7 @@ async function runningExecution(
   while (!signal.aborted) {
     await host.clock.pause(pollMs, signal);
     try {
-      const begun = (await executionsOf(client, job)).findLast((execution) => !known.has(idOf(execution)));
+      const begun = (await attemptsOfRun(client, job)).findLast((attempt) => !known.has(idOf(attempt)));
       if (begun !== undefined) return idOf(begun);
       retries.renew();
     } catch (error) {
@@ -162,13 +162,13 @@ async function runningExecution(
 type AtGap = 'skip' | 'fill';
 
 /**
- * Reads the output of one execution while it is written. If the connection is lost, this class reconnects, and
+ * Reads the output of one attempt while it is written. If the connection is lost, this class reconnects, and
  * continues at the same byte.
  */
 class Follower {
   readonly #client: ApiClient;
   readonly #job: string;
-  readonly #path: ReturnType<typeof executionPath>;
+  readonly #path: ReturnType<typeof attemptPath>;
   readonly #about: string;
   readonly #host: CliHost;
   readonly #signal: AbortSignal;
@@ -185,29 +185,29 @@ class Follower {
   constructor(client: ApiClient, job: string, id: string, host: CliHost, signal: AbortSignal) {
     this.#client = client;
     this.#job = job;
-    this.#path = executionPath(job, id);
+    this.#path = attemptPath(job, id);
     this.#about = `attempt ${visible(id)} of job ${visible(job)}`;
-    this.#query = (from) => executionPath(job, id, `/output?follow&from=${from}`);
+    this.#query = (from) => attemptPath(job, id, `/output?follow&from=${from}`);
     this.#host = host;
     this.#signal = signal;
     this.#retries = new Retries(host);
     this.#printer = new OutputPrinter(host);
   }
 
-  /** Returns the finished execution. Null if interrupted. */
+  /** Returns the finished attempt. Null if interrupted. */
   async untilEnd(atGap: AtGap): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'> | null> {
-    // If the first request fails, it isn't repeated, because the usual cause is a wrong address or execution ID.
-    await this.#execution();
+    // If the first request fails, it isn't repeated, because the usual cause is a wrong address or attempt ID.
+    await this.#attempt();
     while (!this.#signal.aborted) {
       try {
         await this.#readOn(atGap);
         if (this.#signal.aborted) break;
-        const execution = await this.#execution();
-        if (!isRunning(execution)) {
-          if (this.#hasGap) await this.#fillGap(execution);
-          reportHttpStatus(execution, this.#host);
-          await this.#reportMissing(execution);
-          return execution;
+        const attempt = await this.#attempt();
+        if (!isRunning(attempt)) {
+          if (this.#hasGap) await this.#fillGap(attempt);
+          reportHttpStatus(attempt, this.#host);
+          await this.#reportMissing(attempt);
+          return attempt;
         }
       } catch (error) {
         this.#retries.excuse(error);
@@ -225,7 +225,7 @@ class Follower {
       this.#retries.renew();
       const { skippedBytes, noteBytes } = skippedIn(piece);
       // If the attempt had ended before the request, the server sends the stored end without a note.
-      if (atGap === 'fill') this.#hasGap ||= skippedBytes > 0 || (isFirst && isCut(await this.#execution()));
+      if (atGap === 'fill') this.#hasGap ||= skippedBytes > 0 || (isFirst && isCut(await this.#attempt()));
       isFirst = false;
       if (this.#hasGap) continue;
       this.#read += piece.length - noteBytes + skippedBytes;
@@ -241,8 +241,8 @@ class Follower {
     this.#isLineOpen = false;
   }
 
-  async #fillGap(execution: AnyExecution): Promise<void> {
-    const path = executionPath(this.#job, idOf(execution), `/output?full&from=${this.#read}`);
+  async #fillGap(attempt: AnyAttempt): Promise<void> {
+    const path = attemptPath(this.#job, idOf(attempt), `/output?full&from=${this.#read}`);
     try {
       for await (const piece of this.#client.follow({ method: 'GET', path, about: this.#about }, this.#signal)) {
         this.#retries.renew();
@@ -259,31 +259,31 @@ class Follower {
   }
 
   /** Whoever redirects the output to a file must learn that it is incomplete. */
-  async #reportMissing(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): Promise<void> {
-    // If the execution had ended before the first request, the server has only sent the stored end, without a note.
+  async #reportMissing(attempt: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): Promise<void> {
+    // If the attempt had ended before the first request, the server has only sent the stored end, without a note.
     const missing =
-      this.#skippedBytes + (isCut(execution) ? Math.max(0, (await this.#writtenBytes(execution)) - this.#read) : 0);
+      this.#skippedBytes + (isCut(attempt) ? Math.max(0, (await this.#writtenBytes(attempt)) - this.#read) : 0);
     if (missing === 0) return;
-    const advice = isCut(execution)
-      ? await describeRest(this.#client, this.#job, execution)
-      : `To get all of it: carillon logs ${visible(this.#job)} ${visible(idOf(execution))}`;
+    const advice = isCut(attempt)
+      ? await describeRest(this.#client, this.#job, attempt)
+      : `To get all of it: carillon logs ${visible(this.#job)} ${visible(idOf(attempt))}`;
     this.#host.output.error(`${missing.toLocaleString('en')} bytes of the output are missing. ${advice}\n`);
   }
 
-  async #writtenBytes(execution: AnyExecution): Promise<number> {
-    const path = executionPath(this.#job, idOf(execution), '/lines?limit=1');
+  async #writtenBytes(attempt: AnyAttempt): Promise<number> {
+    const path = attemptPath(this.#job, idOf(attempt), '/lines?limit=1');
     const answer = await this.#client.send({ method: 'GET', path, about: this.#about });
     return answer.status === 200 ? numberOf(objectIn(answer), 'written_bytes') : 0;
   }
 
-  async #execution(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'>> {
+  async #attempt(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'>> {
     return objectIn(await this.#client.ask({ method: 'GET', path: this.#path, about: this.#about }));
   }
 }
 
 /** Whether the servers only store the end of the output. */
-const isCut = (execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): boolean =>
-  typeof execution.dropped_bytes === 'number';
+const isCut = (attempt: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): boolean =>
+  typeof attempt.dropped_bytes === 'number';
 
 /**
  * If a client reads too slowly, the server skips output and sends a short note in its place. Returns how many bytes

@@ -7,7 +7,7 @@ const RESET_COLOURS = `${ESCAPE}[0m`;
 const unfinishedEscape = new RegExp(`${ESCAPE}(?:\\[[0-?]{0,64}|\\][^\\x07${ESCAPE}\\n]{0,1024})?$`);
 
 /**
- * Prints the output of an execution. Files and pipes get its exact bytes. A terminal only gets its text and its colours,
+ * Prints the output of an attempt. Files and pipes get its exact bytes. A terminal only gets its text and its colours,
  * because other escape sequences could hide lines, change the clipboard or type commands.
  */
 export class OutputPrinter {

@@ -5,7 +5,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { readUnknownOwnerText } from '../runs/unknown-owner.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';

@@ -2,7 +2,7 @@ import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, ConnectionFailedError, objectIn } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { executionPath } from '../runs/execution-requests.ts';
+import { attemptPath } from '../runs/attempt-requests.ts';
 import { OutputPrinter } from './output-printer.ts';
 import { Retries, retryPauseMs } from './retries.ts';
 
@@ -12,7 +12,7 @@ export async function printWholeOutput(client: ApiClient, job: string, id: strin
   const printer = new OutputPrinter(host);
   let bytes = 0;
   const printRest = async (): Promise<void> => {
-    const path = executionPath(job, id, bytes === 0 ? '/output?full' : `/output?full&from=${bytes}`);
+    const path = attemptPath(job, id, bytes === 0 ? '/output?full' : `/output?full&from=${bytes}`);
     for await (const piece of client.follow({ method: 'GET', path, about }, new AbortController().signal)) {
       bytes += piece.length;
       await printer.print(piece);
@@ -27,7 +27,7 @@ export async function printWholeOutput(client: ApiClient, job: string, id: strin
   } finally {
     printer.end();
   }
-  const checked = await client.send({ method: 'GET', path: executionPath(job, id, '/whole-output'), about });
+  const checked = await client.send({ method: 'GET', path: attemptPath(job, id, '/whole-output'), about });
   const found = checked.status === 200 ? objectIn(checked) : {};
   if (found.partial_bytes !== undefined) throw new CliError(visible(textOf(found, 'problem')), exitCodes.refused);
 }

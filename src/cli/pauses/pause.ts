@@ -18,7 +18,7 @@ import {
   showList,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { isPausedAnywhere } from '../schedules/next.ts';
 import { someNames } from '../show/groups.ts';
 import { type Column, shownTime } from '../show/table.ts';

@@ -6,7 +6,7 @@ import { codeOf, objectIn, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 
 export function addSkipCommand(jobs: Command, host: CliHost): void {
   const skip = jobs

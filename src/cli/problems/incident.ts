@@ -3,7 +3,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 

@@ -4,7 +4,7 @@ import { objectIn } from '../client/api-client.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { groupsTable } from '../runs/job-nodes.ts';
-import { unrepeatedText } from '../runs/unrepeated.ts';
+import { notDoneText } from '../runs/not-done.ts';
 import { wordOf } from '../show/shell-words.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
@@ -62,7 +62,7 @@ function accountText(problem: Account, host: CliHost): string {
     paragraph(
       [...new Set(blocked.flatMap(({ run }) => run ?? []))].map((run) => `To see the chain: carillon chain ${run}`),
     ),
-    unrepeatedText(problem.not_repeated ?? { total: 0, runs: [] }, `--problem ${id}`, time, host).trimStart(),
+    notDoneText(problem.not_repeated ?? { total: 0, runs: [] }, `--problem ${id}`, time, host).trimStart(),
     table(
       ['RECIPIENT', 'LAST MESSAGE', 'NOT DELIVERED'],
       (problem.notified ?? []).map(({ to, at, undelivered = '' }) => [

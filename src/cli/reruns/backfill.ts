@@ -7,7 +7,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { jobPath, nestedText } from '../runs/execution-requests.ts';
+import { jobPath, nestedText } from '../runs/attempt-requests.ts';
 import { addParam, paramTexts } from '../runs/params.ts';
 import { readHealth, warnOfPausedSteps } from '../runs/run-warnings.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';

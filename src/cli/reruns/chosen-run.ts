@@ -3,8 +3,8 @@ import { runLimits } from '../../state/runs/limits.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { CliError } from '../program/types.ts';
 import { dueTimeOf } from '../runs/due-time.ts';
+import type { NotDoneWork } from '../runs/not-done.ts';
 import { shownParams } from '../runs/params.ts';
-import type { Unrepeated } from '../runs/unrepeated.ts';
 import { wordOf } from '../show/shell-words.ts';
 import { shownTime } from '../show/table.ts';
 
@@ -20,18 +20,18 @@ export async function readChosenRun(
   client: ApiClient,
   filter: Readonly<Record<string, string>>,
   given: string,
-): Promise<Unrepeated> {
+): Promise<NotDoneWork> {
   const query = new URLSearchParams({ ...filter, limit: String(runLimits.listedLaunches) });
   const listed = await client.ask({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   return findRun(objectIn(listed).runs, given);
 }
 
 /** The part of a request that selects exactly this run. */
-export const selectionOf = ({ job, scheduled_at, id }: Unrepeated) => ({ runs: [{ job, scheduled_at, id }] });
+export const selectionOf = ({ job, scheduled_at, id }: NotDoneWork) => ({ runs: [{ job, scheduled_at, id }] });
 
 /** Tables show times without fractions of a second, so several deliveries can have the same one. */
-function findRun(runs: readonly Unrepeated[], given: string): Unrepeated {
-  const hasTime = (run: Unrepeated): boolean =>
+function findRun(runs: readonly NotDoneWork[], given: string): NotDoneWork {
+  const hasTime = (run: NotDoneWork): boolean =>
     [run.scheduled_at, dueTimeOf(run)]
       .flatMap((at) => [at, shownTime(at)])
       .some((time) => Date.parse(time) === Date.parse(given));

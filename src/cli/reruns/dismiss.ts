@@ -4,9 +4,9 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
+import { listedNotDone, type NotDoneWork, notDoneTable } from '../runs/not-done.ts';
 import { readUndoneKey } from '../runs/planned-key.ts';
-import { listedUnrepeated, type Unrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
 import { wordOf } from '../show/shell-words.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
@@ -46,7 +46,7 @@ async function readChosen(
   { job, only, key, owner, problem, earlier, api }: DismissOptions,
   filter: Readonly<Record<string, string>>,
   host: CliHost,
-): Promise<Unrepeated | null> {
+): Promise<NotDoneWork | null> {
   if (key === undefined) {
     if (only === undefined) return null;
     if (job === undefined) throw new CliError('jobs dismiss: --only requires --job');
@@ -72,7 +72,7 @@ async function dismissRuns(options: DismissOptions, host: CliHost): Promise<void
   if ([job, only, owner, problem].includes(''))
     throw new CliError('jobs dismiss: --job, --only, --owner and --problem must not be empty');
   const chosen = await readChosen(options, filter, host);
-  const query = new URLSearchParams({ limit: String(listedUnrepeated), ...filter });
+  const query = new URLSearchParams({ limit: String(listedNotDone), ...filter });
   const list = { method: 'GET', path: `v1/not-repeated-runs?${query}`, about } as const;
   const { runs, total } =
     chosen === null ? objectIn(await withApi(api, host, (client) => client.ask(list))) : { runs: [chosen], total: 1 };
@@ -136,13 +136,13 @@ async function readUndoneText(client: ApiClient, { runs }: SomeRuns): Promise<st
 }
 
 interface SomeRuns {
-  readonly runs: readonly Unrepeated[];
+  readonly runs: readonly NotDoneWork[];
   readonly total: number;
 }
 
 function listText({ runs, total }: SomeRuns, host: CliHost): string {
-  const more = total - Math.min(runs.length, listedUnrepeated);
-  return unrepeatedTable(runs, shownTime, host) + (more > 0 ? `and ${more} more\n` : '');
+  const more = total - Math.min(runs.length, listedNotDone);
+  return notDoneTable(runs, shownTime, host) + (more > 0 ? `and ${more} more\n` : '');
 }
 
 /** Each run needs a separate command, because its job may also have blocked runs that are still needed. */

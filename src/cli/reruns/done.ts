@@ -3,7 +3,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, pairsOf } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { shownParams } from '../runs/params.ts';
 
 export const dateHelp = "Such as 2026-12-24 or yesterday; if it has several cycles that day, '2026-12-24 01:00'";

@@ -5,7 +5,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import type { ApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { addParam, shownParams } from '../runs/params.ts';
 import type { Permission } from '../runs/run-permission.ts';
 import { checkRunOptions, inputOf, startRun } from '../runs/start-run.ts';

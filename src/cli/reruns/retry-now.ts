@@ -3,7 +3,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import type { ApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { commandForKey, nameOfKey, phaseClause, readPlannedRun } from '../runs/planned-key.ts';
 import { countPlannedRuns } from '../runs/planned-runs.ts';
 import { quantity } from '../show/words.ts';

@@ -15,7 +15,7 @@ import {
   shownDuration,
   shownTime,
 } from '../show/table.ts';
-import { unrepeatedText } from './unrepeated.ts';
+import { notDoneText } from './not-done.ts';
 
 export function addChainCommand(program: Command, host: CliHost): void {
   const chain = program
@@ -44,7 +44,7 @@ async function showChain(run: string, { api, json }: ApiOptions, host: CliHost):
     const jobs = missing.map(({ job }) => `--job ${job}`).join(' ');
     const times = missing.map(({ scheduled_at: at }) => at).sort();
     const selection = `--from ${times[0]} --to ${times.at(-1)} ${jobs}`;
-    host.output.out(unrepeatedText({ total: missing.length, runs: missing }, selection, shownTime, host));
+    host.output.out(notDoneText({ total: missing.length, runs: missing }, selection, shownTime, host));
     if (chain.complete === false) host.output.error(`The chain has more runs. Only ${runs.length} are shown\n`);
   });
 }
@@ -58,8 +58,8 @@ async function findChain(client: ApiClient, run: string) {
   if (answer.status === 200) return answer;
   if (codeOf(answer) !== 'run_not_found') throw refusalOf(answer, about);
   const query = new URLSearchParams({ job: run, _start: '0', _end: '1' });
-  const executions = await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: `job ${visible(run)}` });
-  const [latest] = objectsIn(executions);
+  const attempts = await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: `job ${visible(run)}` });
+  const [latest] = objectsIn(attempts);
   if (latest === undefined)
     throw new CliError(`${visible(run)} is neither the ID of a stored run, nor a job that has run`, exitCodes.notFound);
   return await client.ask(request(textOf(latest, 'run')));

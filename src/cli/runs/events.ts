@@ -8,7 +8,7 @@ import { streamEvents } from '../client/event-stream.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import { type CliHost, untilInterrupted } from '../program/types.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
-import { shownReason } from './execution-requests.ts';
+import { shownReason } from './attempt-requests.ts';
 
 interface EventsOptions extends ApiOptions {
   readonly topics?: string;

@@ -1,8 +1,8 @@
 import { memberOf, textOf } from '../../encoding/json-object.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
-import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
+import type { Answer, AnyAttempt, Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
-import { shownReason, stopText } from './execution-requests.ts';
+import { shownReason, stopText } from './attempt-requests.ts';
 
 const NOTE_CHARACTERS = 80;
 
@@ -13,12 +13,10 @@ const NOTE_CHARACTERS = 80;
 export async function jobNotes(client: ApiClient): Promise<ReadonlyMap<string, string>> {
   const problems = await client.send({ method: 'GET', path: 'v1/problems', about: 'problems' });
   if (problems.status !== 200) return new Map();
-  const retries = (await executionsIn(client, 'state=waiting')).filter(
-    (one) => memberOf(one, 'attempts') !== undefined,
-  );
-  // The latest execution comes first, so it must be added last.
+  const retries = (await attemptsIn(client, 'state=waiting')).filter((one) => memberOf(one, 'attempts') !== undefined);
+  // The latest attempt comes first, so it must be added last.
   const latest = new Map(
-    (await executionsIn(client, '')).reverse().map((one) => [textOf(one, 'job_name'), stopText(one)]),
+    (await attemptsIn(client, '')).reverse().map((one) => [textOf(one, 'job_name'), stopText(one)]),
   );
   return new Map([
     ...[...latest].filter(([, text]) => text !== ''),
@@ -27,14 +25,14 @@ export async function jobNotes(client: ApiClient): Promise<ReadonlyMap<string, s
   ]);
 }
 
-async function executionsIn(client: ApiClient, query: string): Promise<Listed<'GET /v1/executions'>[]> {
+async function attemptsIn(client: ApiClient, query: string): Promise<Listed<'GET /v1/executions'>[]> {
   const answer = await client.send({ method: 'GET', path: `v1/executions?${query}`, about: 'the attempts' });
   return answer.status === 200 ? [...objectsIn(answer)] : [];
 }
 
 /** Returns the error and the last line of output. */
 export function reasonOf(
-  problem: AnyExecution | Listed<'GET /v1/runs'> | Answer<'GET /v1/problems'>['problems'][number],
+  problem: AnyAttempt | Listed<'GET /v1/runs'> | Answer<'GET /v1/problems'>['problems'][number],
 ): string {
   const { error, line: lastLine } = shownFailure({ ...problem, error: shownReason(problem, 'error') });
   const isMore = lastLine !== '' && lastLine !== error;

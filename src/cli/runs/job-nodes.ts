@@ -7,8 +7,8 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { wordOf } from '../show/shell-words.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { jobPath } from './execution-requests.ts';
-import { executionColumns, executionRow } from './executions.ts';
+import { jobPath } from './attempt-requests.ts';
+import { shortAttemptColumns, shortAttemptRow } from './attempts.ts';
 import { ALL_NODES, type JobNodes } from './node-requests.ts';
 
 type Group = JobNodes['groups'][number];
@@ -158,9 +158,9 @@ async function showHistory(job: string, node: string, options: ApiOptions, host:
     async (answer, client) => {
       const { node: row, attempts } = objectIn(answer);
       const time = await timeFormatFor(client, job);
-      const rows = attempts.map((attempt) => executionRow(attempt, host.clock.nowMs(), time));
+      const rows = attempts.map((attempt) => shortAttemptRow(attempt, host.clock.nowMs(), time));
       host.output.out(renderTable(nodeColumns, [nodeRow(row, time)], painter(host)));
-      if (rows.length > 0) host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
+      if (rows.length > 0) host.output.out(`\n${renderTable(shortAttemptColumns, rows, painter(host))}`);
     },
   );
 }

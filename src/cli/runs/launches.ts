@@ -9,7 +9,7 @@ import type { ApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { shownReason } from './execution-requests.ts';
+import { shownReason } from './attempt-requests.ts';
 
 interface LaunchesOptions extends ApiOptions {
   readonly state: string;
@@ -56,12 +56,12 @@ function launchRow(launch: Listed<'GET /v1/launches'>, time: TimeFormat): readon
 }
 
 function reasonOf(launch: Listed<'GET /v1/launches'>): string {
-  const execution = textOf(launch, 'execution');
+  const attempt = textOf(launch, 'execution');
   switch (textOf(launch, 'state')) {
     case 'late':
-      return `${execution} started ${formatDuration(numberOf(launch, 'late_ms'))} late`;
+      return `${attempt} started ${formatDuration(numberOf(launch, 'late_ms'))} late`;
     case 'lost':
-      return `the node that ran ${execution} failed`;
+      return `the node that ran ${attempt} failed`;
     default:
       return shownReason(launch);
   }

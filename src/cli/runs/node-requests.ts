@@ -1,7 +1,7 @@
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath } from './attempt-requests.ts';
 
 export type JobNodes = Answer<'GET /v1/jobs/{job}/nodes'>;
 

@@ -5,9 +5,9 @@ import { type ApiClient, codeOf, objectIn, refusalOf } from '../client/api-clien
 import { timeFormatFor } from '../client/time-zones.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { wordOf } from '../show/shell-words.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath } from './attempt-requests.ts';
+import type { NotDoneWork } from './not-done.ts';
 import { shownParams } from './params.ts';
-import type { Unrepeated } from './unrepeated.ts';
 
 /* The option `--key`, which selects one planned run even if others have the same time. */
 
@@ -48,7 +48,7 @@ export async function readUndoneKey(
   job: string,
   key: string,
   verb: 'repeat' | 'dismiss',
-): Promise<Unrepeated> {
+): Promise<NotDoneWork> {
   const run = objectIn(await readPlannedRun(client, job, key));
   const { not_repeated: listed, repeating } = await readWork(client, job, key);
   if (listed !== undefined && !repeating) return listed;

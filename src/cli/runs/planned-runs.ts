@@ -12,7 +12,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
-import { jobPath, shownReason } from './execution-requests.ts';
+import { jobPath, shownReason } from './attempt-requests.ts';
 import { shownParams } from './params.ts';
 
 /** Plans a run of a job for a later time. Used by `jobs run --at`. */

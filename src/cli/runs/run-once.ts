@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
-import { executionPath, executionsOf, idOf, jobPath } from './execution-requests.ts';
+import { attemptPath, attemptsOfRun, idOf, jobPath } from './attempt-requests.ts';
 
 interface Ended {
   readonly output: string;
@@ -16,9 +16,9 @@ export async function runOnce(settings: JsonObject, about: string, client: ApiCl
   await client.ask({ method: 'POST', path: 'v1/jobs', body: JSON.stringify(job), about });
   try {
     await client.ask({ method: 'POST', path: jobPath(name, '/run?wait'), about });
-    const [execution] = await executionsOf(client, name);
-    if (execution === undefined) return { output: '', error: 'the test job did not start' };
-    const whole = objectIn(await client.ask({ method: 'GET', path: executionPath(name, idOf(execution)), about }));
+    const [attempt] = await attemptsOfRun(client, name);
+    if (attempt === undefined) return { output: '', error: 'the test job did not start' };
+    const whole = objectIn(await client.ask({ method: 'GET', path: attemptPath(name, idOf(attempt)), about }));
     const output = textOf(whole, 'output');
     return { output, error: whole.success === true ? null : output.trim().split('\n').at(-1) || 'the test job failed' };
   } finally {

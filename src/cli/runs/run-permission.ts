@@ -13,7 +13,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath } from './attempt-requests.ts';
 
 /* Decides what happens to a manual run that can't start now, or shouldn't: `--queue`, `--anyway`, or a question. */
 

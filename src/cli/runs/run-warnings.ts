@@ -11,7 +11,7 @@ import { type ApiClient, listOf, objectIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import type { CliHost } from '../program/types.ts';
 import { wordOf } from '../show/shell-words.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath } from './attempt-requests.ts';
 import { choosePermission, type Permission, type PermissionOptions } from './run-permission.ts';
 
 /* What people should know before they run a job by hand. */

@@ -16,14 +16,14 @@ import { someNames } from '../show/groups.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { attemptsOfRun, jobPath, nestedText, shownReason } from './attempt-requests.ts';
+import { listAttempts, shortAttemptColumns, shortAttemptRow, showRunWithAttempts } from './attempts.ts';
 import { daysText } from './days.ts';
 import { dueTimeOf } from './due-time.ts';
-import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
-import { executionColumns, executionRow, listAttempts, showRunWithAttempts } from './executions.ts';
 import { reasonOf } from './failure-notes.ts';
 import { listLaunches, startStates } from './launches.ts';
+import { readNotDoneText } from './not-done.ts';
 import { readUnknownOwnerText } from './unknown-owner.ts';
-import { readUnrepeatedText } from './unrepeated.ts';
 
 interface RunsOptions extends ApiOptions {
   readonly since: string;
@@ -196,7 +196,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       rows.length === 0 && job !== undefined && filter.status === '' && (reason ?? before) === undefined;
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
     if (showsLatest) host.output.out(await readLatestRunsText(client, job, summary.to, time, host));
-    host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
+    host.output.out(await readNotDoneText(client, { job, owner }, time, host));
     const advice =
       total > runLimits.listedLaunches ? 'use --count, or choose a shorter period' : 'use --count to show them';
     if (total > runs.length) host.output.error(`${total - runs.length} more; ${advice}\n`);
@@ -222,7 +222,7 @@ async function showDays(client: ApiClient, job: string, options: RunsOptions, ho
     );
   const days = objectIn(answer);
   host.output.out(json ? `${answer.text}\n` : daysText(days, host));
-  if (!json) host.output.out(await readUnrepeatedText(client, { job }, timesIn(days.timezone), host));
+  if (!json) host.output.out(await readNotDoneText(client, { job }, timesIn(days.timezone), host));
 }
 
 const latestAttempts = 5;
@@ -238,12 +238,12 @@ async function readLatestRunsText(
   const answer = await client.send({ method: 'GET', path: jobPath(job, '/why'), about: `job ${visible(job)}` });
   if (answer.status !== 200) return '';
   const latest = objectIn(answer);
-  const attempts = (await executionsOf(client, job)).slice(0, latestAttempts);
-  const rows = attempts.map((one) => executionRow(one, host.clock.nowMs(), time));
+  const attempts = (await attemptsOfRun(client, job)).slice(0, latestAttempts);
+  const rows = attempts.map((one) => shortAttemptRow(one, host.clock.nowMs(), time));
   const table =
     rows.length === 0
       ? ''
-      : `\nLatest attempts, regardless of the period:\n${renderTable(executionColumns, rows, painter(host))}`;
+      : `\nLatest attempts, regardless of the period:\n${renderTable(shortAttemptColumns, rows, painter(host))}`;
   // For a job that was never due, the server explains its first due time.
   const title = Date.parse(latest.at) > Date.parse(until) ? 'Next run' : 'Latest run';
   return `${title}, ${time(latest.at)}: ${visible(latest.answer)}\n${table}`;

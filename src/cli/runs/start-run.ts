@@ -15,15 +15,15 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { awaitRerun } from '../reruns/progress.ts';
 import {
-  executionPath,
-  executionsOf,
+  attemptPath,
+  attemptsOfRun,
   idOf,
   isGone,
   jobPath,
   reportHttpStatus,
   reportWarnings,
   statusAfter,
-} from './execution-requests.ts';
+} from './attempt-requests.ts';
 import { followChains, nameSteps } from './follow-chain.ts';
 import { runsOfNodes, showNodeRuns } from './node-runs.ts';
 import { addParam, paramTexts } from './params.ts';
@@ -93,14 +93,14 @@ export async function inputOf(
   const node = options.node?.[0];
   const given = Object.entries({ command, env, node }).filter(([, value]) => value !== undefined);
   if (param.size + given.length === 0 && again === undefined) return null;
-  const before = again === undefined ? {} : await inputOfExecution(client, name, again, host);
+  const before = again === undefined ? {} : await inputOfAttempt(client, name, again, host);
   const params = isJsonObject(before.params) ? before.params : {};
   return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
 }
 
-async function inputOfExecution(client: ApiClient, name: string, id: string, host: CliHost): Promise<JsonObject> {
+async function inputOfAttempt(client: ApiClient, name: string, id: string, host: CliHost): Promise<JsonObject> {
   const about = `attempt ${visible(id)}`;
-  const answer = await client.ask({ method: 'GET', path: executionPath(name, id, '?run=true'), about });
+  const answer = await client.ask({ method: 'GET', path: attemptPath(name, id, '?run=true'), about });
   const { input, run, started_by: starter } = objectIn(answer);
   const rerun = visible(`carillon rerun --job ${name} --only ${run}`);
   if (starter?.how === 'webhook')
@@ -344,7 +344,7 @@ async function describeStart(client: ApiClient, name: string, launch: string, ho
   const shown = visible(name);
   const follow = `Started ${shown}. To follow its output: carillon logs -f ${shown}`;
   if (launch === '') return follow;
-  const own = (await executionsOf(client, name)).find((execution) => textOf(execution, 'group') === launch);
+  const own = (await attemptsOfRun(client, name)).find((attempt) => textOf(attempt, 'group') === launch);
   const run = runId(stamp(BigInt(launch)));
   const found = await client.send({ method: 'GET', path: `v1/runs/${run}`, about: `run ${run}` });
   if (found.status === 200) reportAbsence(objectIn(found), host);
@@ -370,7 +370,7 @@ async function readRunResult(
   const path = `v1/runs/${runId(stamp(BigInt(launch)))}` as const;
   const found = await client.send({ method: 'GET', path, about: 'the run' });
   if (found.status !== 200) {
-    const status = statusAfter(job, await executionsOf(client, name), launch);
+    const status = statusAfter(job, await attemptsOfRun(client, name), launch);
     return status === null ? null : resultOfStatus(status);
   }
   const run = objectIn(found);

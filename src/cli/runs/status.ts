@@ -14,13 +14,13 @@ import { readActiveRerunsText } from '../reruns/progress.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
-import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
-import { executionColumns, executionRow } from './executions.ts';
+import { attemptsOfRun, isRunning, jobPath } from './attempt-requests.ts';
+import { shortAttemptColumns, shortAttemptRow } from './attempts.ts';
 import { asksForNodes, type NodeOptions, nodesText, readRunningLines, showNodes } from './job-nodes.ts';
 import { type JobNodes, readJobNodes } from './node-requests.ts';
+import { healthText, readNotDoneText } from './not-done.ts';
 import { readPlanLines } from './planned-runs.ts';
 import { showBriefly, showTop } from './top.ts';
-import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
 export function addStatusCommand(program: Command, host: CliHost): void {
   const status = program
@@ -59,9 +59,9 @@ async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
     const shownJobs = showBriefly(client, host);
     const readFurther = async (): Promise<string> => {
       const time = await timeFormatFor(client);
-      const unrepeated = await readUnrepeatedText(client, { limit: briefUnrepeated, shownJobs }, time, host);
+      const notDone = await readNotDoneText(client, { limit: briefNotDone, shownJobs }, time, host);
       const pauses = await readPausesText(client, time);
-      return unrepeated + pauses + (await readActiveRerunsText(client)) + (await readUnheardText(client));
+      return notDone + pauses + (await readActiveRerunsText(client)) + (await readUnheardText(client));
     };
     const [further] = await Promise.all([readFurther(), shownJobs]);
     host.output.out(further);
@@ -80,8 +80,8 @@ async function readPausesText(client: ApiClient, time: TimeFormat): Promise<stri
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
-const briefUnrepeated = 3;
-const listedExecutions = 5;
+const briefNotDone = 3;
+const listedAttempts = 5;
 
 async function showJob(name: string, options: ApiOptions, host: CliHost): Promise<void> {
   const about = `job ${visible(name)}`;
@@ -89,11 +89,11 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const job = objectIn(answer);
     const nodes = await readJobNodes(client, name);
     // On many nodes, the latest attempts are an arbitrary sample, and there may be thousands.
-    const executions = nodes === null ? await executionsOf(client, name) : [];
+    const attempts = nodes === null ? await attemptsOfRun(client, name) : [];
     const latest = objectIn(await client.ask(briefWhy(name)));
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
-    const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';
+    const isActive = nodes === null ? attempts.some(isRunning) : latest.outcome === 'running';
     const heading = headingOf(job, nodes, isActive ? 'running' : latest.outcome);
     const waitLines = await readWaitLines(client, job, time);
     const runningLines = nodes === null ? [] : await readRunningLines(client, name, time);
@@ -114,10 +114,10 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const isAtWork = waitLines.length + runningLines.length > 0 || latest.outcome === 'waiting';
     if (nodes !== null) host.output.out(nodesText(nodes, time, host, isAtWork));
     host.output.out(await readUndeliveredText(client, name));
-    host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
-    if (executions.length === 0) return;
-    const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
-    host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
+    host.output.out(await readNotDoneText(client, { job: name }, time, host));
+    if (attempts.length === 0) return;
+    const rows = attempts.slice(0, listedAttempts).map((one) => shortAttemptRow(one, host.clock.nowMs(), time));
+    host.output.out(`\n${renderTable(shortAttemptColumns, rows, painter(host))}`);
   });
 }
 

@@ -7,7 +7,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
-import { executionPath, jobPath } from './execution-requests.ts';
+import { attemptPath, jobPath } from './attempt-requests.ts';
 import { countPlannedRuns } from './planned-runs.ts';
 
 interface StopOptions extends ApiOptions {
@@ -55,7 +55,7 @@ const stopLine = (id: string, { wait }: StopOptions): string =>
 
 async function stopAttempt({ client, host, job, options }: Stop, id: string): Promise<void> {
   const about = `attempt ${visible(id)} of job ${visible(job)}`;
-  const path = executionPath(job, id, options.wait ? '/stop?wait' : '/stop');
+  const path = attemptPath(job, id, options.wait ? '/stop?wait' : '/stop');
   const answer = await client.ask({ method: 'POST', path, about, ...(options.wait && { timeoutMs: 0 }) });
   host.output.out(options.json ? `${answer.text}\n` : stopLine(id, options));
 }

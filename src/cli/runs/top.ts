@@ -4,7 +4,7 @@ import { toPlainText } from '../../encoding/plain-text.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { problemLimits } from '../../state/problems/limits.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
-import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
+import type { Answer, AnyAttempt, Listed } from '../client/answer-types.ts';
 import {
   type ApiClient,
   type ApiRequest,
@@ -254,7 +254,7 @@ async function readSnapshot(client: ApiClient, waitingRows: number, timeoutMs?: 
       clusterTimezone(client, request),
     ],
   );
-  // The other waiting executions are in the list of launches.
+  // The other waiting attempts are in the list of launches.
   const retries = later.status === 200 ? objectsIn(later).filter((one) => 'attempts' in one) : [];
   const waiting = queued.status === 200 ? [...objectsIn(queued), ...retries].map(waitingRow) : null;
   const failingRows = [...objectsIn(failed), ...objectsIn(partly)]
@@ -306,13 +306,13 @@ async function readProblems(
 }
 
 /**
- * Returns the running executions. They are requested from the leader, because only the leader knows their latest
+ * Returns the running attempts. They are requested from the leader, because only the leader knows their latest
  * output. If there is no leader, any server can list them. The leader doesn't know those that run elsewhere.
  */
 async function readRunning(
   client: ApiClient,
   request: Omit<ApiRequest<'GET'>, 'path'>,
-): Promise<readonly AnyExecution[]> {
+): Promise<readonly AnyAttempt[]> {
   const busy = await client.send({ ...request, path: 'v1/busy' });
   const listed = { ...request, path: `v1/executions?state=running&_start=0&_end=${maxRows}` } as const;
   if (codeOf(busy) === 'no_leader') return objectsIn(await client.ask(listed));
@@ -322,13 +322,13 @@ async function readRunning(
   return [...objectsIn(busy), ...elsewhere];
 }
 
-const runningRow = (execution: AnyExecution) => ({
-  job: textOf(execution, 'job_name'),
-  execution: textOf(execution, 'id'),
-  node: textOf(execution, 'node_name'),
-  attempt: numberOf(execution, 'attempt'),
-  started_at: textOf(execution, 'started_at'),
-  output: lastLine(textOf(execution, 'waiting_for') || textOf(execution, 'output')),
+const runningRow = (attempt: AnyAttempt) => ({
+  job: textOf(attempt, 'job_name'),
+  execution: textOf(attempt, 'id'),
+  node: textOf(attempt, 'node_name'),
+  attempt: numberOf(attempt, 'attempt'),
+  started_at: textOf(attempt, 'started_at'),
+  output: lastLine(textOf(attempt, 'waiting_for') || textOf(attempt, 'output')),
 });
 export type RunningRow = ReturnType<typeof runningRow>;
 

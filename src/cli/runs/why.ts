@@ -9,10 +9,10 @@ import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
-import { jobPath } from './execution-requests.ts';
+import { jobPath } from './attempt-requests.ts';
+import { readNotDoneText } from './not-done.ts';
 import { commandForKey, explainKey, readPlannedRun } from './planned-key.ts';
 import { readPlanLines } from './planned-runs.ts';
-import { readUnrepeatedText } from './unrepeated.ts';
 
 const columns: readonly Column[] = ['WHEN', 'WHAT', 'DETAILS'];
 
@@ -54,7 +54,7 @@ async function explain(job: string, time: string | undefined, options: ApiOption
         `\nThis is about one planned run, and other keys may have the same time. For its details: ${commandForKey('why', job, explanation.key)}\n`,
       );
     if (time === undefined || explanation.not_repeated !== undefined)
-      host.output.out(await readUnrepeatedText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
+      host.output.out(await readNotDoneText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
     host.output.out(await readUndeliveredText(client, job));
     if (time !== undefined) return;
     for (const line of await readPlanLines(client, job)) host.output.out(`\n${line}\n`);

@@ -9,7 +9,7 @@ import { type ApiClient, objectIn, parentsIn, withApi } from '../client/api-clie
 import { briefWhy } from '../client/brief-explanation.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath } from '../runs/attempt-requests.ts';
 import { shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';

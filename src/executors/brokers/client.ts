@@ -1,17 +1,17 @@
 export type Config = Readonly<Record<string, string>>;
 
 export interface ClientCall {
-  /** Aborted when the execution is stopped or times out. */
+  /** Aborted when the attempt is stopped or times out. */
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   /** Adds text to the output. */
   print(text: string): void;
-  /** Says what currently holds up the execution. If it then times out, its error has this reason. */
+  /** Says what currently holds up the attempt. If it then times out, its error has this reason. */
   waitsFor(reason: string): void;
 }
 
 /**
- * A client for a broker or service, which is shared by all executions of its type. `run` throws if the execution fails.
+ * A client for a broker or service, which is shared by all attempts of its type. `run` throws if the attempt fails.
  * The error message must not contain credentials.
  */
 export interface Client {

@@ -9,7 +9,7 @@ export interface ConnectionKind<Settings, Connection> {
   /** Opens a connection. `lost` must be called if the connection ends without a call of `close`. */
   open(settings: Settings, lost: () => void): Promise<Connection>;
   close(connection: Connection): Promise<void>;
-  /** Whether the connection holds something that others need, so that it is closed when its last execution ends. */
+  /** Whether the connection holds something that others need, so that it is closed when its last attempt ends. */
   closesAfterUse?(settings: Settings): boolean;
 }
 
@@ -21,8 +21,8 @@ interface PooledConnection<Connection> {
 }
 
 /**
- * A pool of connections to message brokers and other servers. Executions with the same settings share a connection. A
- * connection is closed when it has been idle for some time. If it fails, new executions no longer use it.
+ * A pool of connections to message brokers and other servers. Attempts with the same settings share a connection. A
+ * connection is closed when it has been idle for some time. If it fails, new attempts no longer use it.
  */
 export class Connections<Settings, Connection> {
   readonly #kind: ConnectionKind<Settings, Connection>;
@@ -46,7 +46,7 @@ export class Connections<Settings, Connection> {
     const kept = await this.#take(key, settings);
     try {
       const worked = kept.connection.then((connection) => {
-        // The execution may have been stopped while the connection was being opened. Nothing must be sent in this case.
+        // The attempt may have been stopped while the connection was being opened. Nothing must be sent in this case.
         signal.throwIfAborted();
         return work(connection);
       });
@@ -110,7 +110,7 @@ export class Connections<Settings, Connection> {
     this.#waiting.shift()?.();
   }
 
-  /** No longer uses the connection for new executions, and closes it when the current executions have ended. */
+  /** No longer uses the connection for new attempts, and closes it when the current attempts have ended. */
   async #retire(key: string, kept: PooledConnection<Connection>): Promise<void> {
     if (kept.isLost) return;
     kept.isLost = true;

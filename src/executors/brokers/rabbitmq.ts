@@ -6,7 +6,7 @@ import { DURABLE_IF_NEW } from '../../state/jobs/definition/broker-config.ts';
 import type { Client, ClientCall, Config } from './client.ts';
 import { Connections, rejectionBy } from './connections.ts';
 
-/** Only executions with the same settings share a connection. */
+/** Only attempts with the same settings share a connection. */
 interface Settings {
   readonly url: string;
   /** The name of an exclusive queue, which only the connection that has created it can use. Otherwise empty. */
@@ -53,7 +53,7 @@ export function createRabbitClient(): Client {
     open: async ({ url }, lost) => {
       const ca = /^amqps:/i.test(url) ? systemRoots() : undefined;
       const model = await connect(url, { timeout: connectMs, ca, clientProperties: { connection_name: 'carillon' } });
-      // Each execution that uses the connection adds a listener.
+      // Each attempt that uses the connection adds a listener.
       model.setMaxListeners(0);
       const connection: Connection = { model, failure: null, unblocked: Promise.resolve() };
       const end = (error?: Error): void => {
@@ -164,7 +164,7 @@ async function publish(
         exclusive: isTrue(config['queue.exclusive']),
       });
     }
-    // If another execution has met an alarm on this connection, this one may have timed out meanwhile.
+    // If another attempt has met an alarm on this connection, this one may have timed out meanwhile.
     signal.throwIfAborted();
     channel.publish(exchange, queue, body, {
       mandatory: true,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parseGoInteger } from '../../encoding/go-text.ts';
-import type { ClientKind, ExecutionHandle } from '../../state/jobs/executors.ts';
+import type { AttemptHandle, ClientKind } from '../../state/jobs/executors.ts';
 import { hidden } from '../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../state/secrets/masked-command.ts';
 import { PluginResponse } from '../plugins/answer.ts';
@@ -58,7 +58,7 @@ const loaders: Readonly<Record<ClientKind, () => Promise<Client>>> = {
   rabbitmq: async () => (await import('./rabbitmq.ts')).createRabbitClient(),
 };
 
-/** The message that the node sends to the clients' process for each execution. */
+/** The message that the node sends to the clients' process for each attempt. */
 export interface ClientMessage {
   readonly kind: ClientKind;
   readonly config: Config;
@@ -70,7 +70,7 @@ export const runClientsHost = (): void => serveHost(() => new ClientsRunner(), '
 export class ClientsRunner implements PluginRunner {
   readonly #clients = new Map<ClientKind, Promise<Client>>();
 
-  run(call: PluginCall, events: PluginEvents): ExecutionHandle {
+  run(call: PluginCall, events: PluginEvents): AttemptHandle {
     const stopping = new AbortController();
     const { kind, config: written } = call.message as unknown as ClientMessage;
     const answer = new PluginResponse(call.outputLimitBytes, (chunk) => events.output?.(chunk));

@@ -3,8 +3,8 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
 import type { ContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import { interpreterOf } from '../../state/jobs/definition/script-config.ts';
-import type { ExecutionRequest } from '../../state/jobs/executors.ts';
-import { executionLimits } from '../limits.ts';
+import type { AttemptRequest } from '../../state/jobs/executors.ts';
+import { attemptLimits } from '../limits.ts';
 import { scriptFileName } from '../script-file.ts';
 import { jobEnvironment } from '../shell/environment.ts';
 
@@ -53,7 +53,7 @@ interface Call {
   /** Bytes are sent as they are, and everything else as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Aborts the call. If it is absent, the call is aborted after `executionLimits.engineCallTimeoutMs`. */
+  /** Aborts the call. If it is absent, the call is aborted after `attemptLimits.engineCallTimeoutMs`. */
   readonly signal?: AbortSignal;
 }
 
@@ -172,7 +172,7 @@ export class ContainerEngine {
 
   /** Sends a request and returns the JSON of the response, or null if it is empty. */
   async #ask(call: Call): Promise<unknown> {
-    const answer = await this.#send({ signal: AbortSignal.timeout(executionLimits.engineCallTimeoutMs), ...call });
+    const answer = await this.#send({ signal: AbortSignal.timeout(attemptLimits.engineCallTimeoutMs), ...call });
     try {
       const text = await textOf(answer);
       return text === '' ? null : JSON.parse(text);
@@ -301,18 +301,18 @@ export class LogFrames {
 export const labels = { node: 'carillon.node', execution: 'carillon.execution', job: 'carillon.job' } as const;
 
 /**
- * The name of a container. It shows in `docker ps` which execution the container belongs to. Characters that are not
+ * The name of a container. It shows in `docker ps` which attempt the container belongs to. Characters that are not
  * allowed in container names are replaced.
  */
-export const containerName = ({ executionId }: ExecutionRequest): string =>
+export const containerName = ({ executionId }: AttemptRequest): string =>
   `carillon-${executionId.replace(/[^\w.-]/g, '_')}`;
 
 /** The name of a job's script in the root folder of its container. */
-export const scriptNameOf = ({ jobName, config }: ExecutionRequest): string =>
+export const scriptNameOf = ({ jobName, config }: AttemptRequest): string =>
   scriptFileName(jobName, interpreterOf(config));
 
 /** The body of `POST /containers/create` in the Docker API. */
-export function containerBody(config: ContainerConfig, request: ExecutionRequest, nodeKey: string): unknown {
+export function containerBody(config: ContainerConfig, request: AttemptRequest, nodeKey: string): unknown {
   const { mounts, network, memoryBytes, nanoCpus } = config;
   const { executionId, jobName } = request;
   const scriptPath = config.script === null ? [] : [`/${scriptNameOf(request)}`];

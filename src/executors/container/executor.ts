@@ -4,15 +4,15 @@ import { formatGoDuration } from '../../encoding/go-text.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
 import { type ContainerConfig, readContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  ExecutionResult,
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
   Executor,
+  ExecutorResult,
 } from '../../state/jobs/executors.ts';
 import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
 import { timeLimitOf } from '../../state/runs/attempts/endings.ts';
-import { executionLimits } from '../limits.ts';
+import { attemptLimits } from '../limits.ts';
 import { OutputDrain } from '../output-drain.ts';
 import {
   ContainerEngine,
@@ -35,7 +35,7 @@ export const limits = {
    */
   engineRetryMs: 500,
   engineSilenceMs: 60_000,
-  /** How long the end of an execution may be delayed while its container is removed. */
+  /** How long the end of an attempt may be delayed while its container is removed. */
   containerRemovalMs: 2_000,
 } as const;
 
@@ -47,7 +47,7 @@ interface ContainerExecutorOptions {
   /** Time between SIGTERM and SIGKILL for a container that exceeds its `timeout`. */
   readonly stopGraceMs: number;
   readonly timers?: Timers;
-  /** Whether another process of this node is responsible for the container of an execution that wasn't started here. */
+  /** Whether another process of this node is responsible for the container of an attempt that wasn't started here. */
   readonly isForeign?: (executionId: string) => boolean;
 }
 
@@ -61,9 +61,9 @@ class ContainerExecutor implements Executor {
   readonly #nodeKey: string;
   readonly #timers: Timers;
   readonly #stopGraceMs: number;
-  readonly #running = new Map<string, { readonly execution: ContainerExecution; readonly ended: Promise<void> }>();
+  readonly #running = new Map<string, { readonly execution: ContainerAttempt; readonly ended: Promise<void> }>();
   readonly #isForeign: (executionId: string) => boolean;
-  /** Ended executions whose containers may still exist. */
+  /** Ended attempts whose containers may still exist. */
   readonly #left = new Set<string>();
   #sweep: Promise<void> | null = null;
   /** True if another cleanup of old containers was requested since the current one began. */
@@ -80,9 +80,9 @@ class ContainerExecutor implements Executor {
     if (this.#engine.isInstalled) void this.#removeLeftovers();
   }
 
-  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  start(request: AttemptRequest, events: AttemptEvents): AttemptHandle {
     const { executionId } = request;
-    const execution = new ContainerExecution(request, events, {
+    const execution = new ContainerAttempt(request, events, {
       engine: this.#engine,
       timers: this.#timers,
       nodeKey: this.#nodeKey,
@@ -112,7 +112,7 @@ class ContainerExecutor implements Executor {
   }
 
   /**
-   * Removes all containers of this node that don't belong to a running execution. If the engine fails, this is repeated
+   * Removes all containers of this node that don't belong to a running attempt. If the engine fails, this is repeated
    * until it succeeds.
    */
   #removeLeftovers(): Promise<void> {
@@ -132,9 +132,9 @@ class ContainerExecutor implements Executor {
       try {
         this.#sweepsAgain = false;
         const found = await this.#engine.list(`${labels.node}=${this.#nodeKey}`, labels.execution);
-        for (const [id, execution] of found) {
-          if (this.#running.has(execution)) continue;
-          if (!this.#left.has(execution) && this.#isForeign(execution)) continue;
+        for (const [id, attempt] of found) {
+          if (this.#running.has(attempt)) continue;
+          if (!this.#left.has(attempt) && this.#isForeign(attempt)) continue;
           // Kills the container first. Otherwise, Podman would ask it to stop, and wait ten seconds before removing it.
           await this.#engine.kill(id, 'SIGKILL');
           await this.#engine.remove(id);
@@ -175,15 +175,15 @@ class NotRun extends Error {
   override readonly name = 'NotRun';
 }
 
-/** An execution of a container job, from pulling the image to removing the container. */
-class ContainerExecution implements ExecutionHandle {
-  readonly #request: ExecutionRequest;
-  readonly #events: ExecutionEvents;
+/** An attempt of a container job, from pulling the image to removing the container. */
+class ContainerAttempt implements AttemptHandle {
+  readonly #request: AttemptRequest;
+  readonly #events: AttemptEvents;
   readonly #tools: ContainerTools;
   readonly #output: TailBuffer;
   /** Aborts pulling the image, and prevents the container from starting. */
   readonly #halt = new AbortController();
-  /** Aborts the pending `attach` and `wait` requests when the execution has ended. */
+  /** Aborts the pending `attach` and `wait` requests when the attempt has ended. */
   readonly #over = new AbortController();
   readonly #cancels: (() => void)[] = [];
   /** The shortest grace period of all stop requests so far. */
@@ -198,10 +198,10 @@ class ContainerExecution implements ExecutionHandle {
   #hasEndedByItself = false;
   #exitCode: number | undefined;
   #way: WayOfEnding | undefined;
-  /** Ends the execution with an error. Called if the container was killed, but the engine doesn't report its end. */
+  /** Ends the attempt with an error. Called if the container was killed, but the engine doesn't report its end. */
   #giveUp: (error: Error) => void = () => undefined;
 
-  constructor(request: ExecutionRequest, events: ExecutionEvents, tools: ContainerTools) {
+  constructor(request: AttemptRequest, events: AttemptEvents, tools: ContainerTools) {
     this.#request = request;
     this.#events = events;
     this.#tools = tools;
@@ -221,7 +221,7 @@ class ContainerExecution implements ExecutionHandle {
     // Waits for a moment, because `ended` must not be called before `start` has returned.
     await Promise.resolve();
     // The start is reported before the image is pulled, so that a slow download doesn't delay the start of other
-    // executions.
+    // attempts.
     this.#events.started?.(null);
     let error: string;
     try {
@@ -245,7 +245,7 @@ class ContainerExecution implements ExecutionHandle {
     this.#after(this.#graceMs, () => this.#kill());
   }
 
-  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+  written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return { output: this.#output.bytes(), droppedBytes: this.#output.droppedBytes };
   }
 
@@ -410,7 +410,7 @@ class ContainerExecution implements ExecutionHandle {
     // If the engine doesn't kill the container, the timer below reports an error.
     this.#tools.engine.kill(id, 'SIGKILL').catch(() => undefined);
     if (isFirst)
-      this.#after(executionLimits.engineCallTimeoutMs, () => {
+      this.#after(attemptLimits.engineCallTimeoutMs, () => {
         this.#giveUp(new EngineSilent('the engine does not report that the killed container has ended'));
       });
   }

@@ -25,15 +25,15 @@ import { systemTimers } from '../../platform/timers.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
 import { defaultExpectCode, redirectModeError, redirectModeOf } from '../../state/jobs/definition/http-config.ts';
 import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  ExecutionResult,
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
   Executor,
+  ExecutorResult,
 } from '../../state/jobs/executors.ts';
 import { encodeText } from '../../state/outputs/outputs.ts';
+import type { Measurements } from '../../state/runs/attempts/attempt-result.ts';
 import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
-import type { Measurements } from '../../state/runs/attempts/execution-result.ts';
 import { noProgress } from '../../state/runs/attempts/outside-progress.ts';
 import type { Caller } from '../../state/runs/calls/refusing-hosts.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
@@ -164,7 +164,7 @@ const noFiles: PemFiles = new Map();
 /** Hides secrets in the output of a job, because every user may read it. */
 const secrets = new JobSecrets();
 
-/** What all executions of a node share. */
+/** What all attempts of a node share. */
 interface Shared {
   readonly clients: HttpClients;
   readonly requests: PreparedRequestCache;
@@ -172,7 +172,7 @@ interface Shared {
   readonly refusing: RefusingHosts;
 }
 
-/** One execution of an HTTP job. */
+/** One attempt of an HTTP job. */
 class HttpRun {
   readonly #config: RunConfig;
   readonly #clients: HttpClients;
@@ -180,7 +180,7 @@ class HttpRun {
   readonly #connections: HostConnections;
   readonly #refusing: RefusingHosts;
   readonly #caller: Caller;
-  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'mayReturn' | 'run' | 'hasFormerDefaults'>;
+  readonly #turn: Pick<AttemptRequest, 'priority' | 'scheduledAtMs' | 'mayReturn' | 'run' | 'hasFormerDefaults'>;
   #connectionWaitMs = 0;
   #retryDelayMs: number | null = null;
   readonly #interruption = new Interruption();
@@ -200,7 +200,7 @@ class HttpRun {
   /** The host that may have received a signed call. */
   #sentTo: string | null = null;
 
-  constructor(request: ExecutionRequest, { clients, requests, connections, refusing }: Shared) {
+  constructor(request: AttemptRequest, { clients, requests, connections, refusing }: Shared) {
     this.#refusing = refusing;
     this.#signed = request.signing === undefined ? null : new SignedCall(request, request.signing);
     this.#config = this.#signed?.config ?? request.config;
@@ -218,7 +218,7 @@ class HttpRun {
 
   /** Runs the request. May only be called once. Never rejects, because every failure becomes a failed result. */
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-  async result(outputLimitBytes: number, events: ExecutionEvents): Promise<ExecutionResult> {
+  async result(outputLimitBytes: number, events: AttemptEvents): Promise<ExecutorResult> {
     let takenOrigin: string | null = null;
     try {
       const request = this.#prepare();
@@ -289,8 +289,8 @@ class HttpRun {
     return leased;
   }
 
-  /** Rejects if the execution is stopped first. */
-  #awaitConnection({ method, url, wire: { origin } }: HttpRequest, events: ExecutionEvents): Promise<void> {
+  /** Rejects if the attempt is stopped first. */
+  #awaitConnection({ method, url, wire: { origin } }: HttpRequest, events: AttemptEvents): Promise<void> {
     const sinceMs = performance.now();
     const { priority, scheduledAtMs } = this.#turn;
     const ticket = { sinceMs, advantageMs: advantageMsOf(priority), freshAtMs: scheduledAtMs, tieBreaker: 0 };
@@ -348,7 +348,7 @@ class HttpRun {
     return { code: error instanceof ExchangeError && !error.isAnswered ? 'connection' : 'error', value: '' };
   }
 
-  #resultOf(error: string, isFinal: boolean, outputLimitBytes: number): ExecutionResult {
+  #resultOf(error: string, isFinal: boolean, outputLimitBytes: number): ExecutorResult {
     const preamble = encodeText(this.#preamble);
     const { totalBytes = 0 } = this.#body ?? {};
     const output = joinTail(this.#body === null ? [preamble] : [preamble, this.#body.bytes()], outputLimitBytes);
@@ -518,7 +518,7 @@ class HttpExecutor implements Executor {
     this.#shared = shared;
   }
 
-  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  start(request: AttemptRequest, events: AttemptEvents): AttemptHandle {
     const run = new HttpRun(request, this.#shared);
     const ended = run.result(request.outputLimitBytes, events).then((result) => {
       this.#running.delete(run);

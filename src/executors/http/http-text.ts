@@ -9,7 +9,7 @@ const limits = {
   httpHeaderNames: 256,
   httpHeaderNameCharacters: 64,
   /**
-   * Maximum length of the start line and headers of an HTTP request, as stored with an execution. The same limit
+   * Maximum length of the start line and headers of an HTTP request, as stored with an attempt. The same limit
    * applies to the response.
    */
   httpHeadCharacters: 2_048,

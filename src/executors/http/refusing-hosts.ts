@@ -1,5 +1,5 @@
 import { keepRecent } from '../../common/caches.ts';
-import type { ExecutionResult } from '../../state/jobs/executors.ts';
+import type { ExecutorResult } from '../../state/jobs/executors.ts';
 import { type Caller, callsOfJob, limits, RefusalCounter } from '../../state/runs/calls/refusing-hosts.ts';
 
 /** By then, the leader knows of the refusals, and only hands over calls that it wants to be sent. */
@@ -25,12 +25,12 @@ export class RefusingHosts {
   }
 
   /** Returns the result with which a call is returned. Null if it is to be sent. */
-  returnOf(host: string, { job, key }: Caller, nowMs: number): ExecutionResult | null {
+  returnOf(host: string, { job, key }: Caller, nowMs: number): ExecutorResult | null {
     // The leader takes a returned call without a key as a sign that the host refuses everybody.
     return this.#returnOf(host, nowMs) ?? (key === undefined ? null : this.#returnOf(callsOfJob(host, job), nowMs));
   }
 
-  #returnOf(calls: string, nowMs: number): ExecutionResult | null {
+  #returnOf(calls: string, nowMs: number): ExecutorResult | null {
     const refusal = this.#latest.get(calls);
     if (refusal === undefined || nowMs - refusal.atMs >= Math.min(RETURN_MS, refusal.retryDelayMs)) return null;
     return {

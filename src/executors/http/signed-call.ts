@@ -1,8 +1,8 @@
 import { parseHeaders } from '../../http/request.ts';
 import { signatureHeaders } from '../../security/standard-webhooks.ts';
-import type { ExecutionRequest, Signing } from '../../state/jobs/executors.ts';
+import type { AttemptRequest, Signing } from '../../state/jobs/executors.ts';
 
-type Config = ExecutionRequest['config'];
+type Config = AttemptRequest['config'];
 
 /** The parts of a request that are added if the job has the setting `sign`. */
 export class SignedCall {
@@ -13,7 +13,7 @@ export class SignedCall {
   readonly #id: string;
   readonly #headers: readonly string[];
 
-  constructor(request: ExecutionRequest, signing: Signing) {
+  constructor(request: AttemptRequest, signing: Signing) {
     const { config, run, executionId } = request;
     const method = config.method || 'POST';
     const hasDefaultBody = (config.body ?? '') === '' && !/^(?:GET|HEAD)$/i.test(method);
@@ -37,7 +37,7 @@ export class SignedCall {
 }
 
 /** Only the body is signed, so it contains everything that the application may rely on. */
-const defaultBody = (request: ExecutionRequest, run: string, resultUrl: string | undefined): string =>
+const defaultBody = (request: AttemptRequest, run: string, resultUrl: string | undefined): string =>
   JSON.stringify({
     job: request.jobName,
     run,

@@ -1,15 +1,15 @@
 import { setMaxListeners } from 'node:events';
-import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../state/jobs/executors.ts';
+import type { AttemptEvents, AttemptHandle, AttemptRequest, Executor } from '../../state/jobs/executors.ts';
 import { type AccessOptions, readAccess } from './access.ts';
+import { type AttemptOptions, KubernetesAttempt } from './attempt.ts';
 import { KubernetesClient } from './client.ts';
-import { type ExecutionOptions, KubernetesExecution } from './execution.ts';
 
 const limits = {
   /** How long the address and certificates of a cluster are used before they are read again. */
   kubernetesAccessMs: 600_000,
 } as const;
 
-export interface KubernetesExecutorOptions extends AccessOptions, ExecutionOptions {}
+export interface KubernetesExecutorOptions extends AccessOptions, AttemptOptions {}
 
 /** Runs jobs as Kubernetes Jobs (see docs/reference/kubernetes-jobs.md). */
 export const createKubernetesExecutor = (options: KubernetesExecutorOptions): Executor =>
@@ -17,9 +17,9 @@ export const createKubernetesExecutor = (options: KubernetesExecutorOptions): Ex
 
 class KubernetesExecutor implements Executor {
   readonly #options: KubernetesExecutorOptions;
-  readonly #running = new Map<string, KubernetesExecution>();
-  /** Executions whose result isn't committed yet. Until then, another agent may need their Jobs. */
-  readonly #ended = new Map<string, KubernetesExecution>();
+  readonly #running = new Map<string, KubernetesAttempt>();
+  /** Attempts whose result isn't committed yet. Until then, another agent may need their Jobs. */
+  readonly #ended = new Map<string, KubernetesAttempt>();
   readonly #clients = new Map<string, { readonly client: Promise<KubernetesClient>; readonly untilMs: number }>();
   readonly #closing = new AbortController();
 
@@ -29,15 +29,15 @@ class KubernetesExecutor implements Executor {
     setMaxListeners(0, this.#closing.signal);
   }
 
-  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  start(request: AttemptRequest, events: AttemptEvents): AttemptHandle {
     const { executionId } = request;
-    const execution = new KubernetesExecution(request, events, this.#options, (cluster) => this.#client(cluster));
-    this.#running.set(executionId, execution);
-    void execution.run().then((hasEnded) => {
+    const attempt = new KubernetesAttempt(request, events, this.#options, (cluster) => this.#client(cluster));
+    this.#running.set(executionId, attempt);
+    void attempt.run().then((hasEnded) => {
       this.#running.delete(executionId);
-      if (hasEnded) this.#ended.set(executionId, execution);
+      if (hasEnded) this.#ended.set(executionId, attempt);
     });
-    return execution;
+    return attempt;
   }
 
   release(executionId: string): void {
@@ -46,13 +46,13 @@ class KubernetesExecutor implements Executor {
   }
 
   settled(executionId: string): void {
-    const execution = this.#ended.get(executionId);
+    const attempt = this.#ended.get(executionId);
     this.#ended.delete(executionId);
-    void execution?.remove(this.#closing.signal);
+    void attempt?.remove(this.#closing.signal);
   }
 
   close(done: () => void): void {
-    for (const execution of this.#running.values()) execution.release();
+    for (const attempt of this.#running.values()) attempt.release();
     this.#closing.abort();
     setImmediate(done);
   }

@@ -4,7 +4,7 @@ import {
   type KubernetesConfig,
   type PodContainer,
 } from '../../state/jobs/definition/kubernetes-config.ts';
-import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import type { AttemptRequest } from '../../state/jobs/executors.ts';
 import { jobEnvironment } from '../shell/environment.ts';
 
 const limits = {
@@ -15,7 +15,7 @@ const limits = {
 } as const;
 
 /** Annotations with the full names, and labels with the same names for searches, which may be shortened. */
-export const executionKey = 'carillon.execution';
+export const keyOfAttempt = 'carillon.execution';
 const jobKey = 'carillon.job';
 
 /** Longest name of a Kubernetes Job. The names of its pods are a little longer. */
@@ -25,10 +25,10 @@ const hashOf = (text: string, length: number): string =>
   createHash('sha256').update(text).digest('hex').slice(0, length);
 
 /**
- * The name of the Kubernetes Job for an execution. It begins with the name of the Carillon job. Every agent derives the
- * same name, so that an execution never has two Jobs.
+ * The name of the Kubernetes Job for an attempt. It begins with the name of the Carillon job. Every agent derives the
+ * same name, so that an attempt never has two Jobs.
  */
-export function kubernetesJobName({ executionId, jobName }: Pick<ExecutionRequest, 'executionId' | 'jobName'>): string {
+export function kubernetesJobName({ executionId, jobName }: Pick<AttemptRequest, 'executionId' | 'jobName'>): string {
   const readable = jobName
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
@@ -65,12 +65,12 @@ const restrictedContext = {
 };
 
 /**
- * Creates the Kubernetes Job for an execution, and the Secret that its pod reads. With `isRestricted`, its containers
+ * Creates the Kubernetes Job for an attempt, and the Secret that its pod reads. With `isRestricted`, its containers
  * meet the Pod Security level `restricted`.
  */
 export function createManifests(
   config: KubernetesConfig,
-  request: ExecutionRequest,
+  request: AttemptRequest,
   stopGraceMs: number,
   isRestricted = false,
 ): Manifests {
@@ -82,9 +82,9 @@ export function createManifests(
     labels: {
       'app.kubernetes.io/managed-by': 'carillon',
       [jobKey]: labelOf(jobName),
-      [executionKey]: labelOf(executionId),
+      [keyOfAttempt]: labelOf(executionId),
     },
-    annotations: { [jobKey]: jobName, [executionKey]: executionId },
+    annotations: { [jobKey]: jobName, [keyOfAttempt]: executionId },
   };
   // These variables come first, so that the variables in the template can refer to them.
   const environment = [

@@ -8,7 +8,7 @@ import { mainContainerOf, type Pod, startedContainersOf } from './pod-state.ts';
 const limits = {
   /** How often in a row reading a log may fail. */
   kubernetesLogTries: 5,
-  /** How long the end of an execution may be delayed until its logs are complete. */
+  /** How long the end of an attempt may be delayed until its logs are complete. */
   kubernetesLogMs: 30_000,
   /** How much of the end of its log is added to the output if a container other than the main one has failed. */
   kubernetesOtherLogBytes: 32_768,

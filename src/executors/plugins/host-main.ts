@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { TailBuffer } from '../../common/tail-buffer.ts';
-import type { ExecutionHandle } from '../../state/jobs/executors.ts';
+import type { AttemptHandle } from '../../state/jobs/executors.ts';
 import { outputLimits } from '../../state/outputs/limits.ts';
 import { pluginLimits } from './limits.ts';
 import type { PluginCall, PluginResult, PluginRunner } from './types.ts';
@@ -99,7 +99,7 @@ class BatchedOutput {
 export function serveHost(open: (settings: unknown) => PluginRunner, onError: 'end' | 'continue'): void {
   const node = new Socket({ fd: MESSAGES_DESCRIPTOR, readable: true, writable: true });
   const send = (message: FromHost, sent?: () => void): void => void node.write(`${JSON.stringify(message)}\n`, sent);
-  const handles = new Map<number, ExecutionHandle>();
+  const handles = new Map<number, AttemptHandle>();
   let runner: PluginRunner | null = null;
   const splitter = new LineSplitter((line) => {
     const message = JSON.parse(line) as ToHost;

@@ -5,7 +5,7 @@ import { TailBuffer } from '../../common/tail-buffer.ts';
 import { oomProtection } from '../../platform/processes/oom-protection.ts';
 import { system } from '../../platform/system.ts';
 import { systemTimers } from '../../platform/timers.ts';
-import type { ExecutionHandle, ExecutionResult } from '../../state/jobs/executors.ts';
+import type { AttemptHandle, ExecutorResult } from '../../state/jobs/executors.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { OutputDrain } from '../output-drain.ts';
 import { PluginResponse } from './answer.ts';
@@ -233,7 +233,7 @@ interface HostedCallOwner {
   over(): void;
 }
 
-export class HostedCall implements ExecutionHandle {
+export class HostedCall implements AttemptHandle {
   readonly #answer: PluginResponse;
   readonly #host: HostedCallOwner;
   readonly #ended: PluginEvents['ended'];
@@ -261,7 +261,7 @@ export class HostedCall implements ExecutionHandle {
     this.#host.kill();
   }
 
-  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+  written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return this.#answer.written();
   }
 

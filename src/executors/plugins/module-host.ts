@@ -1,6 +1,6 @@
 import { pathToFileURL } from 'node:url';
 import { writeSynchronously } from '../../platform/printer.ts';
-import type { ExecutionHandle } from '../../state/jobs/executors.ts';
+import type { AttemptHandle } from '../../state/jobs/executors.ts';
 import { type PluginMessage, PluginResponse } from './answer.ts';
 import { serveHost } from './host-main.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from './types.ts';
@@ -47,7 +47,7 @@ class ModuleHost implements PluginRunner {
     this.#url = pathToFileURL(path).href;
   }
 
-  run({ message, outputLimitBytes }: PluginCall, events: PluginEvents): ExecutionHandle {
+  run({ message, outputLimitBytes }: PluginCall, events: PluginEvents): AttemptHandle {
     const stopping = new AbortController();
     const response = new PluginResponse(outputLimitBytes, print);
     const output = (chunk: string | Uint8Array): void => {

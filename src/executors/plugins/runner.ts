@@ -1,11 +1,11 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  ExecutionResult,
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
   Executor,
+  ExecutorResult,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
 import { inheritedEnvironment, removeAgentVariables } from '../shell/environment.ts';
@@ -41,7 +41,7 @@ export class ProgramRunner implements PluginRunner {
     this.#shell = shell;
   }
 
-  run(call: PluginCall, events: PluginEvents): ExecutionHandle {
+  run(call: PluginCall, events: PluginEvents): AttemptHandle {
     return new ProgramCall(this.#config, call, events, this.#shell());
   }
 
@@ -56,10 +56,10 @@ export class ProgramRunner implements PluginRunner {
   }
 }
 
-class ProgramCall implements ExecutionHandle {
+class ProgramCall implements AttemptHandle {
   readonly #answer: PluginResponse;
   readonly #lines: ResponseLines;
-  readonly #process: ExecutionHandle;
+  readonly #process: AttemptHandle;
   readonly #ended: PluginEvents['ended'];
   /** Why the program was stopped, if it has written too much. Otherwise empty. */
   #excess = '';
@@ -85,7 +85,7 @@ class ProgramCall implements ExecutionHandle {
     this.#process.stop(graceMs);
   }
 
-  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+  written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return this.#answer.written();
   }
 
@@ -98,7 +98,7 @@ class ProgramCall implements ExecutionHandle {
     }
   }
 
-  #end({ success, error, output, droppedBytes }: ExecutionResult): void {
+  #end({ success, error, output, droppedBytes }: ExecutorResult): void {
     if (this.#exitTimer !== null) clearTimeout(this.#exitTimer);
     if (this.#excess !== '') {
       this.#ended({ ...this.#answer.end(''), success: false, error: `the plugin was stopped: ${this.#excess}` });
@@ -145,7 +145,7 @@ export function createPluginRunner(settings: PluginSettings, { shell, scripts }:
   );
 }
 
-/** Creates an executor that calls a plugin for each execution, with the job and its config as input. */
+/** Creates an executor that calls a plugin for each attempt, with the job and its config as input. */
 export function createPluginExecutor(runner: PluginRunner): Executor {
   const { killOrphan } = runner;
   return {
@@ -155,7 +155,7 @@ export function createPluginExecutor(runner: PluginRunner): Executor {
   };
 }
 
-function start(runner: PluginRunner, request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+function start(runner: PluginRunner, request: AttemptRequest, events: AttemptEvents): AttemptHandle {
   const { executionId: id, jobName, scheduledAtMs, attempt, config, outputLimitBytes } = request;
   const message = {
     job: jobName,
@@ -186,7 +186,7 @@ class ModuleRunner implements PluginRunner {
     this.#openHost = openHost;
   }
 
-  run(call: PluginCall, events: PluginEvents): ExecutionHandle {
+  run(call: PluginCall, events: PluginEvents): AttemptHandle {
     const running = new ModuleCall(call, events, this.#timeoutMs);
     this.#waiting.push(running);
     this.#beginNext();
@@ -226,7 +226,7 @@ class ModuleRunner implements PluginRunner {
   }
 }
 
-class ModuleCall implements ExecutionHandle {
+class ModuleCall implements AttemptHandle {
   readonly #call: PluginCall;
   readonly #events: PluginEvents;
   readonly #timeoutMs: number;
@@ -267,7 +267,7 @@ class ModuleCall implements ExecutionHandle {
     }
   }
 
-  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+  written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return this.#hosted?.written() ?? { output: new Uint8Array(0), droppedBytes: 0 };
   }
 

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
-import type { ExecutionEvents, ExecutionHandle, ProcessIdentity } from '../../state/jobs/executors.ts';
+import type { AttemptEvents, AttemptHandle, ProcessIdentity } from '../../state/jobs/executors.ts';
 
 /** The configuration of a plugin, which is an executor or a processor. */
 export type PluginSettings = PluginKind & {
@@ -55,14 +55,14 @@ export interface PluginResult {
  * `ended` is called exactly once, after the last `output`. None of these functions is called before `run` has returned.
  */
 export interface PluginEvents {
-  started?: ExecutionEvents['started'];
+  started?: AttemptEvents['started'];
   output?(chunk: Uint8Array): void;
   ended(result: PluginResult): void;
 }
 
 /** Runs a plugin. Whatever the plugin does, each call ends with a result and doesn't affect other calls. */
 export interface PluginRunner {
-  run(call: PluginCall, events: PluginEvents): ExecutionHandle;
+  run(call: PluginCall, events: PluginEvents): AttemptHandle;
   /** See `Executor.killOrphan`. Only available if the plugin runs as a process that can survive the node. */
   killOrphan?(id: string, process: ProcessIdentity | null, done: () => void): void;
   /** Ends all running calls. */

@@ -1,9 +1,9 @@
 import { userInfo } from 'node:os';
-import { type ExecutionId, nodeOf } from '../../common/units.ts';
+import { type AttemptId, nodeOf } from '../../common/units.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import { printsFromPython } from '../../state/jobs/definition/script-config.ts';
-import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import type { AttemptRequest } from '../../state/jobs/executors.ts';
 import { createParamVariables } from '../../state/jobs/params.ts';
 import { createParentVariables } from '../../state/runs/chains/after.ts';
 
@@ -42,7 +42,7 @@ function variablesOfAgentsUser(): readonly (readonly [name: string, value: strin
   }
 }
 
-/** Contains the ID of the execution. All its processes inherit this variable, so the node can find them. */
+/** Contains the ID of the attempt. All its processes inherit this variable, so the node can find them. */
 export const EXECUTION_ID_VARIABLE = 'CARILLON_EXECUTION_ID';
 
 /**
@@ -70,19 +70,19 @@ export const jobVariables: readonly string[] = [
 ];
 
 /**
- * Creates the environment of an execution: inherited variables, then the job's own, its parameters and secrets, and
+ * Creates the environment of an attempt: inherited variables, then the job's own, its parameters and secrets, and
  * finally `jobVariables`.
  */
 export function jobEnvironment(
   inherited: ReadonlyMap<string, string>,
-  request: ExecutionRequest,
+  request: AttemptRequest,
   nodeKey: string,
 ): ReadonlyMap<string, string> {
   const environment = new Map(inherited);
   // What Python has buffered is lost if it is killed. Without a buffer, it would write large files much more slowly.
   if (printsFromPython(request.config)) environment.set('PYTHONUNBUFFERED', '1');
   // Stored jobs may already use this name for a value of their own.
-  environment.set('CARILLON_NODE', nodeOf(request.executionId as ExecutionId));
+  environment.set('CARILLON_NODE', nodeOf(request.executionId as AttemptId));
   for (const [name, value] of readEnvironment(request.config)) environment.set(name, value);
   for (const [name, value] of createParamVariables(request.params ?? {})) environment.set(name, value);
   for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);

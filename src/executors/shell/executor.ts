@@ -6,11 +6,11 @@ import { CachedProcessTable, type ProcessTable, peakBytesOf } from '../../platfo
 import { system } from '../../platform/system.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
 import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  ExecutionResult,
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
   Executor,
+  ExecutorResult,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
 import { nodeLimits } from '../../state/nodes/limits.ts';
@@ -18,10 +18,10 @@ import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { passwordsInVariables } from '../job-passwords.ts';
 import { scriptFileName } from '../script-file.ts';
+import { type AttemptTools, findOrphan, MemoryWatch, ShellAttempt, TreeKiller } from './attempt.ts';
 import { type EnvFileText, readEnvFile } from './env-file.ts';
 import { withEnvFileWarning } from './env-file-details.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
-import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
 import { envFilePathOf, findOtherAccount, prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
 import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
@@ -66,38 +66,38 @@ function createJobDirectory(path: string): void {
   }
 }
 
-const failedResult = (error: string): ExecutionResult => ({
+const failedResult = (error: string): ExecutorResult => ({
   success: false,
   error,
   output: new Uint8Array(0),
   droppedBytes: 0,
 });
 
-/** An execution that waits until the paths of its job have been checked, and then begins. */
-class AwaitedExecution implements ExecutionHandle {
-  readonly #events: ExecutionEvents;
-  readonly #begin: () => ExecutionHandle;
+/** An attempt that waits until the paths of its job have been checked, and then begins. */
+class AwaitedAttempt implements AttemptHandle {
+  readonly #events: AttemptEvents;
+  readonly #begin: () => AttemptHandle;
   readonly #inTurn: (turn: () => void) => void;
-  /** The actual execution. Null until it has begun. */
-  #begun: ExecutionHandle | null = null;
+  /** The actual attempt. Null until it has begun. */
+  #begun: AttemptHandle | null = null;
   #isOver = false;
 
   /**
-   * `checked` resolves to null if the execution can start, and otherwise to the reason why it can't. `inTurn` calls a
-   * function in a later turn of the event loop. Without it, all executions that have waited for the same folder would
+   * `checked` resolves to null if the attempt can start, and otherwise to the reason why it can't. `inTurn` calls a
+   * function in a later turn of the event loop. Without it, all attempts that have waited for the same folder would
    * start at once.
    */
   constructor(
     checked: Promise<string | null>,
-    events: ExecutionEvents,
-    begin: () => ExecutionHandle,
+    events: AttemptEvents,
+    begin: () => AttemptHandle,
     inTurn: (turn: () => void) => void,
   ) {
     this.#events = events;
     this.#begin = begin;
     this.#inTurn = inTurn;
-    // The execution is already reported as started. Otherwise, it would count towards the limit of concurrent starts
-    // and could block other executions.
+    // The attempt is already reported as started. Otherwise, it would count towards the limit of concurrent starts
+    // and could block other attempts.
     setImmediate(() => {
       if (!this.#isOver && this.#begun === null) events.started?.(null);
     });
@@ -109,7 +109,7 @@ class AwaitedExecution implements ExecutionHandle {
     else this.#begun.stop(graceMs);
   }
 
-  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+  written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return this.#begun?.written?.() ?? failedResult('');
   }
 
@@ -192,12 +192,12 @@ class ShellExecutor implements Executor {
   readonly #storeFiles = new StoreFiles();
   readonly #table: CachedProcessTable;
   readonly #killer: TreeKiller;
-  readonly #tools: ExecutionTools;
-  readonly #running = new Set<ShellExecution>();
+  readonly #tools: AttemptTools;
+  readonly #running = new Set<ShellAttempt>();
   readonly #fileWork: FileWork;
   readonly #pathChecks: PathChecks;
-  /** Executions whose paths are being checked. */
-  readonly #waiting = new Set<AwaitedExecution>();
+  /** Attempts whose paths are being checked. */
+  readonly #waiting = new Set<AwaitedAttempt>();
   readonly #turns: (() => void)[] = [];
   #closed: (() => void) | null = null;
 
@@ -229,7 +229,7 @@ class ShellExecutor implements Executor {
     };
   }
 
-  start(given: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+  start(given: AttemptRequest, events: AttemptEvents): AttemptHandle {
     const config = withFullDirectory(given.config, this.#inherited, this.#jobDirectory);
     const request = config === given.config ? given : { ...given, config };
     let envFileText = '';
@@ -240,20 +240,20 @@ class ShellExecutor implements Executor {
         if (read.ok) envFileText = read.text;
         return read.ok ? null : read.error;
       });
-    const begin = (): ExecutionHandle => this.#start(request, events, Boolean(given.config.cwd), envFileText);
+    const begin = (): AttemptHandle => this.#start(request, events, Boolean(given.config.cwd), envFileText);
     if (checked === null) return begin();
     const inTurn = (turn: () => void): void =>
       this.#inTurn(() => {
-        this.#waiting.delete(execution);
+        this.#waiting.delete(attempt);
         turn();
       });
-    const execution: AwaitedExecution = new AwaitedExecution(checked, events, begin, inTurn);
-    this.#waiting.add(execution);
-    void checked.then((reason) => reason !== null && this.#waiting.delete(execution));
-    return execution;
+    const attempt: AwaitedAttempt = new AwaitedAttempt(checked, events, begin, inTurn);
+    this.#waiting.add(attempt);
+    void checked.then((reason) => reason !== null && this.#waiting.delete(attempt));
+    return attempt;
   }
 
-  async #readEnvFile(config: ExecutionRequest['config']): Promise<EnvFileText> {
+  async #readEnvFile(config: AttemptRequest['config']): Promise<EnvFileText> {
     const account = findOtherAccount(config);
     if (typeof account === 'string') return { ok: false, error: account };
     const tools = { ...this.#tools, files: this.#fileWork, searchPath: this.#inherited.get('PATH') ?? '' };
@@ -261,7 +261,7 @@ class ShellExecutor implements Executor {
   }
 
   /**
-   * Calls `turn` in a later turn of the event loop. Only a few executions are started per turn, because each of them
+   * Calls `turn` in a later turn of the event loop. Only a few attempts are started per turn, because each of them
    * creates a process.
    */
   #inTurn(turn: () => void): void {
@@ -275,12 +275,7 @@ class ShellExecutor implements Executor {
     if (this.#turns.length > 0) setImmediate(() => this.#takeTurns());
   }
 
-  #start(
-    request: ExecutionRequest,
-    events: ExecutionEvents,
-    hasOwnDirectory: boolean,
-    envFileText: string,
-  ): ExecutionHandle {
+  #start(request: AttemptRequest, events: AttemptEvents, hasOwnDirectory: boolean, envFileText: string): AttemptHandle {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey, envFileText);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan, script: text, interpreter, envFile } = prepared.job;
@@ -302,14 +297,14 @@ class ShellExecutor implements Executor {
     if (values !== null) environment.set(VALUES_VARIABLE, values.path);
     if (body !== undefined) environment.set(BODY_VARIABLE, body.path);
     const complete = { ...plan, args, environment };
-    const execution: ShellExecution = new ShellExecution(
+    const attempt: ShellAttempt = new ShellAttempt(
       request,
       { ...prepared.job, plan: hasOwnDirectory ? complete : withReadableDirectory(complete) },
       {
         started: (process) => events.started?.(process),
         output: (chunk) => events.output(chunk),
         ended: (result) => {
-          this.#running.delete(execution);
+          this.#running.delete(attempt);
           body?.remove();
           script?.remove();
           const detailed = withEnvFileWarning(result, envFile);
@@ -319,8 +314,8 @@ class ShellExecutor implements Executor {
       },
       this.#tools,
     );
-    this.#running.add(execution);
-    return { stop: (graceMs) => execution.stop(graceMs), written: () => execution.written() };
+    this.#running.add(attempt);
+    return { stop: (graceMs) => attempt.stop(graceMs), written: () => attempt.written() };
   }
 
   killOrphan(executionId: string, process: ProcessIdentity | null, done: () => void): void {
@@ -331,8 +326,8 @@ class ShellExecutor implements Executor {
 
   close(done: () => void): void {
     this.#closed = done;
-    for (const execution of this.#waiting) execution.stop(0);
-    for (const execution of this.#running) execution.kill();
+    for (const attempt of this.#waiting) attempt.stop(0);
+    for (const attempt of this.#running) attempt.kill();
     setImmediate(() => this.#closeIfIdle());
   }
 
@@ -386,10 +381,10 @@ const scriptFiles = (name: string, text: string): readonly [FileContent, FileCon
 ];
 
 /**
- * Adds the values that the job has set for the jobs that run after it. If these values are invalid, the execution
+ * Adds the values that the job has set for the jobs that run after it. If these values are invalid, the attempt
  * fails, because the other jobs depend on them.
  */
-function withValues(result: ExecutionResult, read: ReadValues | null): ExecutionResult {
+function withValues(result: ExecutorResult, read: ReadValues | null): ExecutorResult {
   if (read === null) return result;
   if (read.ok) return Object.keys(read.values).length === 0 ? result : { ...result, values: read.values };
   if (!result.success) return result;
@@ -406,7 +401,7 @@ function withValues(result: ExecutionResult, read: ReadValues | null): Execution
  * Reports that the job can't be started. This is done in the next turn of the event loop, because `ended` must not be
  * called before `start` has returned.
  */
-function refuse(error: string, events: ExecutionEvents, shellCode?: number): ExecutionHandle {
+function refuse(error: string, events: AttemptEvents, shellCode?: number): AttemptHandle {
   setImmediate(() => events.ended({ ...failedResult(error), shellCode }));
   return { stop: () => undefined };
 }

@@ -433,7 +433,7 @@ const needsNoQuotes = (path: string): boolean => !/[\s&|<>()^,;=%!*?["'`$]/.test
 const temporary = (): string =>
   mkdtempSync(join(jobSystem.temporaryFolders().find(needsNoQuotes) ?? tmpdir(), 'carillon-values-'));
 
-/** The file in which an execution can pass values to the jobs that follow it. Most executions don't create it. */
+/** The file in which an attempt can pass values to the jobs that follow it. Most attempts don't create it. */
 class ValueFile {
   readonly path: string;
   /** Set if the file is in a separate folder, instead of the node's directory. */
@@ -447,7 +447,7 @@ class ValueFile {
     this.#file = file;
   }
 
-  /** Returns the values and deletes the file. Null if the execution didn't set any. */
+  /** Returns the values and deletes the file. Null if the attempt didn't set any. */
   take(): ReadValues | null {
     const read = this.#file === null ? readPath(this.path) : readOpen(this.#file);
     if (read !== null || this.#folder !== null)
@@ -456,7 +456,7 @@ class ValueFile {
   }
 }
 
-/** Provides files for the values of all executions. */
+/** Provides files for the values of all attempts. */
 export class ValueFiles {
   readonly #directory: string | null;
 
@@ -466,7 +466,7 @@ export class ValueFiles {
   }
 
   /**
-   * Returns the file for an execution. If the job runs as a different user, the file is in a separate folder, because
+   * Returns the file for an attempt. If the job runs as a different user, the file is in a separate folder, because
    * this user can't access the node's directory. The same applies if the path of that directory needs quotes:
    * below `C:\Program Files`, `>> %CARILLON_VALUES%` would write to `C:\Program`. Returns null if the file can't be
    * created.

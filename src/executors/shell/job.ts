@@ -19,10 +19,10 @@ import {
   splitCommand,
 } from '../../state/jobs/definition/shell-config.ts';
 import { isStrictBash, withShellFallback } from '../../state/jobs/definition/shell-fallbacks.ts';
-import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import type { AttemptRequest } from '../../state/jobs/executors.ts';
 import { unsetVariableText } from './env-file-details.ts';
 import { jobEnvironment, variablesOf } from './environment.ts';
-import { findDirectoryError, findExecutionError, findInPath } from './programs.ts';
+import { findAttemptError, findDirectoryError, findInPath } from './programs.ts';
 
 /** Go's messages for system errors, which Dkron shows. */
 const errorTexts: ReadonlyMap<string, string> = new Map([
@@ -99,7 +99,7 @@ export const signalText = ({ signal, coreDumped }: Extract<ProcessEnd, { type: '
 function isHiddenFromAgent(program: string, workingDirectory: string | null): boolean {
   const whyNotEntered = workingDirectory === null ? null : findDirectoryError(workingDirectory);
   if (whyNotEntered !== null) return whyNotEntered === 'EACCES';
-  const isRefused = findExecutionError(program, workingDirectory) === 'EACCES';
+  const isRefused = findAttemptError(program, workingDirectory) === 'EACCES';
   return isRefused && !isForNobody(resolve(workingDirectory ?? '.', program));
 }
 
@@ -170,7 +170,7 @@ export interface ShellJob {
   readonly shellText: string;
 }
 
-/** Thrown if a job's config is invalid. The execution fails with this message. */
+/** Thrown if a job's config is invalid. The attempt fails with this message. */
 class BadJob extends Error {
   override readonly name = 'BadJob';
   readonly shellCode: number | undefined;
@@ -190,7 +190,7 @@ type PreparedJob =
  * errors, the same one is reported.
  */
 export function prepareJob(
-  request: ExecutionRequest,
+  request: AttemptRequest,
   inherited: ReadonlyMap<string, string>,
   nodeKey: string,
   envFileText = '',
@@ -206,7 +206,7 @@ export function prepareJob(
 const shellTextOf = (config: StringMap): string => (shellWordsOf(config) === null ? '' : (config.command ?? ''));
 
 function readJob(
-  request: ExecutionRequest,
+  request: AttemptRequest,
   inherited: ReadonlyMap<string, string>,
   nodeKey: string,
   envFileText: string,
@@ -299,7 +299,7 @@ function wordsOf(config: StringMap, asFile: Script | null, searchPath: string): 
   return split.words;
 }
 
-function envFileOf(text: string, inherited: ReadonlyMap<string, string>, request: ExecutionRequest): EnvFile {
+function envFileOf(text: string, inherited: ReadonlyMap<string, string>, request: AttemptRequest): EnvFile {
   const { config } = request;
   if (text === '') return { variables: new Map(), linesWithUnsetVariables: [] };
   // Compose is started in the folder of the file. Without this variable, `${PWD}/data` would be `/data`.
@@ -408,5 +408,5 @@ function checkDirectory(directory: string): void {
 }
 
 function whyNotStarted(program: string, workingDirectory: string | null): string | null {
-  return program === SHELL ? null : findExecutionError(program, workingDirectory);
+  return program === SHELL ? null : findAttemptError(program, workingDirectory);
 }

@@ -3,28 +3,28 @@ import type { ProcessIdentity } from '../../state/jobs/executors.ts';
 
 interface ProcessTreeOptions {
   /**
-   * Environment variable (`NAME=value`) that all processes of the execution inherit, unless they clear their
+   * Environment variable (`NAME=value`) that all processes of the attempt inherit, unless they clear their
    * environment.
    */
   readonly mark: string;
   /**
    * Environment variable (`NAME=value`) that identifies this node. It is needed if two nodes on the same machine have
-   * the same name, because their execution IDs can then be the same. Processes with a different value are ignored.
+   * the same name, because their attempt IDs can then be the same. Processes with a different value are ignored.
    * Undefined if nodes aren't distinguished.
    */
   readonly owner?: string | undefined;
   /** The main process, or null if it is unknown. */
   readonly root: ProcessIdentity | null;
   /**
-   * Whether the process group and session of the main process still belong to the execution after the main process has
-   * ended. This is false for executions that were started before a restart of the node, because an unrelated process
+   * Whether the process group and session of the main process still belong to the attempt after the main process has
+   * ended. This is false for attempts that were started before a restart of the node, because an unrelated process
    * may have got the same PID since then.
    */
   readonly groupOutlivesRoot: boolean;
 }
 
 /**
- * All processes of an execution: the main process, its process group and session, all processes with the execution's
+ * All processes of an attempt: the main process, its process group and session, all processes with the attempt's
  * environment variable, their descendants, and all processes that were found earlier. A process is only missed if it
  * has left the group and session, cleared its environment and lost its parents before the first search.
  */
@@ -48,9 +48,9 @@ export class ProcessTree {
   }
 
   /**
-   * Whether the execution has a running process that isn't a daemon. A process counts as a daemon if it has started a
+   * Whether the attempt has a running process that isn't a daemon. A process counts as a daemon if it has started a
    * new session, or if the leader of its session has ended. A job in a pre-forked shell is in the session of this
-   * shell. The shell itself doesn't belong to the execution.
+   * shell. The shell itself doesn't belong to the attempt.
    */
   hasBackgroundProcesses(): boolean {
     const rows = this.#table.rows();
@@ -63,14 +63,14 @@ export class ProcessTree {
     );
   }
 
-  /** Whether the execution has a process to which this user can't send signals. */
+  /** Whether the attempt has a process to which this user can't send signals. */
   hasProtected(): boolean {
     return this.members().some((pid) => this.#table.isProtected(pid));
   }
 
   /**
    * Sends signals to all processes and returns their number. If a process group only contains processes of this
-   * execution, the whole group gets the signal, so that it also reaches processes that are being forked.
+   * attempt, the whole group gets the signal, so that it also reaches processes that are being forked.
    */
   signal(signals: readonly NodeJS.Signals[]): number {
     const rows = this.#table.rows();
@@ -112,7 +112,7 @@ export class ProcessTree {
   #memberTest(rows: readonly ProcessRow[]): (row: ProcessRow) => boolean {
     const { root, mark, groupOutlivesRoot } = this.#options;
     const seen = this.#seen;
-    // If a process is older than the main process, it can't belong to the execution. So its environment isn't read.
+    // If a process is older than the main process, it can't belong to the attempt. So its environment isn't read.
     const bornTicks = root?.startTicks ?? 0;
     const isKnown = (row: ProcessRow): boolean =>
       seen.get(row.pid) === row.startTicks ||

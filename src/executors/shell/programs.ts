@@ -77,7 +77,7 @@ function isExecutableFile(path: string): boolean {
  * program. For a script without `#!`, the code is `ENOEXEC`, although some C libraries would execute such a script with
  * a shell.
  */
-export function findExecutionError(program: string, workingDirectory: string | null): string | null {
+export function findAttemptError(program: string, workingDirectory: string | null): string | null {
   if (program.includes('\0')) return 'EINVAL';
   const path = isAbsolute(program) ? program : resolve(workingDirectory ?? '.', program);
   const nowMs = performance.now();
@@ -240,7 +240,7 @@ export class PathChecks {
   }
 
   /**
-   * Checks whether a path is accessible. If several executions need the same folder at the same time, they share one
+   * Checks whether a path is accessible. If several attempts need the same folder at the same time, they share one
    * check.
    */
   #check({ path, folder }: PathToCheck): Promise<string | null> {

@@ -82,8 +82,8 @@ async function createJobs(api, options) {
 }
 
 async function hasRun(api, job, afterMs, options) {
-  const executions = await (await fetch(`${api}/v1/jobs/${job}/executions`, options)).json();
-  return executions.some(({ success, started_at: startedAt }) => success && Date.parse(startedAt) > afterMs);
+  const attempts = await (await fetch(`${api}/v1/jobs/${job}/executions`, options)).json();
+  return attempts.some(({ success, started_at: startedAt }) => success && Date.parse(startedAt) > afterMs);
 }
 
 async function until(signal, node, isSo) {

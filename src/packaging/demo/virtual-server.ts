@@ -32,13 +32,13 @@ import { hashOf, labelOf } from '../../state/notifications/channels.ts';
 import { explainEnding } from '../../state/outputs/explain-ending.ts';
 import { kindOf } from '../../state/problems/causes.ts';
 import { problemsOfJob } from '../../state/problems/problem-reads.ts';
-import { planUnrepeated } from '../../state/reruns/plan.ts';
+import { planNotDone } from '../../state/reruns/plan.ts';
 import { rerunCauses } from '../../state/reruns/records.ts';
 import { plainEnding } from '../../state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../state/runs/command-fields.ts';
 import { reasonText } from '../../state/runs/explanations/reason-texts.ts';
+import { notDoneRuns } from '../../state/runs/not-done/not-done-reads.ts';
 import { because } from '../../state/runs/reasons/reasons.ts';
-import { unrepeatedRuns } from '../../state/runs/unrepeated/unrepeated-reads.ts';
 import type { Store } from '../../store/port.ts';
 
 /** What the command of a job does. */
@@ -60,7 +60,7 @@ interface Options {
   readonly behave: (job: string, nowMs: number, node: string) => Behaviour;
 }
 
-type Start = Extract<Change, { type: 'executionOpened' }>['start'];
+type Start = Extract<Change, { type: 'attemptOpened' }>['start'];
 
 type Result = Pick<FinishItem, 'outcome' | 'output' | 'ending'>;
 
@@ -161,9 +161,9 @@ export class VirtualServer {
   /** Repeats the runs of a job that weren't repeated yet. */
   rerun(who: string, name: string): void {
     const sources = { state: this.#state, rules: this.#rules, nowMs: this.#nowMs };
-    const runs = unrepeatedRuns(this.#state, jobName(name));
+    const runs = notDoneRuns(this.#state, jobName(name));
     const plan = runToCompletion(
-      planUnrepeated(sources, [runs], { prefixes: [''], passesPauseOf: () => true, mayUseInput: () => true }),
+      planNotDone(sources, [runs], { prefixes: [''], passesPauseOf: () => true, mayUseInput: () => true }),
     );
     assert(typeof plan !== 'string' && runs[0] !== undefined, 'there must be a run to repeat');
     const request = {
@@ -315,7 +315,7 @@ export class VirtualServer {
     assert(result.type !== 'refused', `the command ${command.type} must be accepted`);
     this.#store.publish(stateWrites(this.#ledger.drain(), logIndex(this.#index)));
     for (const change of changes) {
-      if (change.type === 'executionOpened' && change.start.node !== noNode) this.#begin(change.start);
+      if (change.type === 'attemptOpened' && change.start.node !== noNode) this.#begin(change.start);
       if (change.type !== 'workOpened') continue;
       const { job, stamp, dueAtMs } = change.work;
       const items = [{ job, stamp, targets: this.#targetsOf(job) }];

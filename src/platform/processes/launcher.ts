@@ -68,7 +68,7 @@ export interface Launch {
   withdraw(): boolean;
   /** Stops reading the output. No `output` and `outputEnded` events follow. */
   abandonOutput(): void;
-  /** Called when the execution is over. Its remaining processes can no longer be stopped. */
+  /** Called when the attempt is over. Its remaining processes can no longer be stopped. */
   release?(): void;
 }
 

@@ -214,7 +214,7 @@ export class LinuxProcessTable implements ProcessTable {
 
 /**
  * Reads the process table at most once per turn of the event loop. This matters after a crash and during a shutdown,
- * when a thousand executions may need the table at the same time. `lookAgain` discards the cached table, and `identify`
+ * when a thousand attempts may need the table at the same time. `lookAgain` discards the cached table, and `identify`
  * does so if the requested process is missing there.
  */
 export class CachedProcessTable implements ProcessTable {

@@ -73,7 +73,7 @@ function withInterpreter({ words, text }: JobScript, systemRoot: string): JobCom
   const line = words.join(' ').replace(/^(?:\S*\/)?env (?:-S ?)?/, '');
   const shell = line.replace(/^\/\S*\//, '');
   const { program, rest } = splitProgram(shell);
-  // PowerShell reads the `#!` line as a comment, and its execution policy may forbid files.
+  // PowerShell reads the `#!` line as a comment, and its attempt policy may forbid files.
   if (['powershell', 'pwsh'].includes(nameOf(program))) return commandOf({ shell, command: text }, systemRoot, null);
   if (nameOf(program) === 'cmd')
     return refuse("cmd can't run a script with a #! line. Use a batch file, or PowerShell");

@@ -98,7 +98,7 @@ class WindowsProcess implements Launch {
   #watch(child: ChildProcess, pid: number, input: Uint8Array | null): void {
     const job = this.#table.enclose(pid);
     if (job === null) {
-      // Without a job object, the execution could never be stopped.
+      // Without a job object, the attempt could never be stopped.
       child.kill();
       setImmediate(() => this.#events.failed('EPERM'));
       return;

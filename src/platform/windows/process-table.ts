@@ -3,7 +3,7 @@ import { JobObject } from './job-object.ts';
 
 /**
  * The process table for Windows, which has neither process groups nor signals. It only contains the processes of jobs.
- * The job object of each execution takes the place of its process group. Their resource usage isn't measured.
+ * The job object of each attempt takes the place of its process group. Their resource usage isn't measured.
  */
 export class WindowsProcessTable implements ProcessTable {
   /** By the PID of the main process. */

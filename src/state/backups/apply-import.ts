@@ -23,12 +23,12 @@ import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
+import { deriveFromPastRuns, findLatestRun } from '../runs/not-done/past-runs.ts';
 import { planOfKey } from '../runs/planned/find-plan.ts';
 import { asOwnRecord, isApart, recordOfPlan } from '../runs/planned/planned-record.ts';
 import { hasPassedSinceBackup, restorePlan } from '../runs/planned/restore-plans.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
-import { deriveFromPastRuns, findLatestRun } from '../runs/unrepeated/past-runs.ts';
 import { deriveDecision, excuseWork } from '../runs/verdict/decisions.ts';
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
@@ -61,7 +61,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         break;
       }
       case 'execution':
-        if (importExecution(ledger, item)) longer.add(item.record.job);
+        if (importAttempt(ledger, item)) longer.add(item.record.job);
         break;
       case 'note':
         importNote(ledger, item);
@@ -173,7 +173,7 @@ function importJob(
   if (set !== undefined && item.health !== undefined) restoreHealth(ledger, set, before, item.health);
   const stored = ledger.job(job.name);
   // The lines belong to the stored runs, so a job that has runs of its own keeps its lines.
-  if (item.days !== undefined && stored?.executionsKept === 0) ledger.runs.days.set(job.name, item.days);
+  if (item.days !== undefined && stored?.attemptsKept === 0) ledger.runs.days.set(job.name, item.days);
   if (before !== undefined || stored === undefined) {
     out.push(...changes);
     return null;
@@ -247,10 +247,10 @@ function leadsTo(formerNames: OverlayTable<FormerName>, from: JobName, to: JobNa
 }
 
 /**
- * Restores an execution. Returns false if it is ignored, for example because its job doesn't exist. Its run is derived from
- * the executions, unless the backup also contains its record.
+ * Restores an attempt. Returns false if it is ignored, for example because its job doesn't exist. Its run is derived from
+ * the attempts, unless the backup also contains its record.
  */
-function importExecution(ledger: Ledger, { record, output }: Item<'execution'>): boolean {
+function importAttempt(ledger: Ledger, { record, output }: Item<'execution'>): boolean {
   const { runs } = ledger;
   const job = ledger.job(record.job);
   if (job === undefined || record.state.result === 'running' || runs.get(record)?.result === null) return false;
@@ -266,13 +266,13 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   if (run === undefined) storeConvertedRun(runs, [attempt]);
   else addConvertedAttempt(runs, run, attempt);
   runs.change(record, (stored) => withPurpose(ledger, stored));
-  const executionsKept = job.executionsKept + 1;
+  const attemptsKept = job.attemptsKept + 1;
   const latest = mayBeTrialOrPart(record) ? 'latestOtherRun' : 'latestRun';
-  const counted = { ...job, executionsKept, [latest]: laterStamp(record.runStamp, job[latest]) };
+  const counted = { ...job, attemptsKept, [latest]: laterStamp(record.runStamp, job[latest]) };
   // If the job has later runs, retention has deleted this one before, and counted it then.
   const countedRun = record.runStamp < job.latestRun ? record.runStamp : null;
   const dropped = runs.days.ignoring(countedRun, () => dropSurplus(ledger, counted));
-  ledger.putJob({ ...counted, executionsKept: executionsKept - dropped });
+  ledger.putJob({ ...counted, attemptsKept: attemptsKept - dropped });
   return true;
 }
 
@@ -289,7 +289,7 @@ function importAbsence(ledger: Ledger, run: Run): void {
   if (ledger.runs.absence(run) === undefined) storeAbsence(ledger, run);
 }
 
-/** Restores a run that didn't start or is planned, or completes the record of one whose executions were restored. */
+/** Restores a run that didn't start or is planned, or completes the record of one whose attempts were restored. */
 function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): void {
   const { runs } = ledger;
   const jobId = ledger.overlay.table('jobIds').get(given.job);
@@ -308,7 +308,7 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
   }
   if (stored.result === null || stored.plan !== undefined) return;
   const { attempts, more } = stored;
-  // A run that was unfinished when the backup was made has the result of its executions, which count as lost.
+  // A run that was unfinished when the backup was made has the result of its attempts, which count as lost.
   const { purpose } = fields;
   const run =
     given.result === null ? { ...stored, ...(purpose && { purpose }) } : { ...fields, attempts, ...(more && { more }) };

@@ -15,7 +15,7 @@ import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
 import { auditKey } from '../access/audit-log.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
-import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
+import { type PreviousAttempt, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
 import { type AppliedJob, isJustApplied } from '../jobs/applied-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
@@ -35,12 +35,12 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
+import { type BackedUpWork, backedUpWork } from '../runs/not-done/saved-records.ts';
 import { encodedPlansOf } from '../runs/planned/plan-lists.ts';
 import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
-import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
+import { type AttemptRecord, absentRuns, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
-import { decodeRun, encodeRun, executionCodec, isBareRunOf } from '../runs/storage/run-codec.ts';
-import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { attemptCodec, decodeRun, encodeRun, isBareRunOf } from '../runs/storage/run-codec.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { ImportSource } from './command-fields.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
@@ -265,7 +265,7 @@ interface BackupJob extends JobAttachments {
 export type BackupRecord =
   | BackupHeader
   | BackupJob
-  | { readonly type: 'execution'; readonly record: PreviousExecution; readonly output: Uint8Array }
+  | { readonly type: 'execution'; readonly record: PreviousAttempt; readonly output: Uint8Array }
   | { readonly type: 'note'; readonly stamp: Stamp; readonly note: PreviousNote }
   | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'outbound'; readonly record: OutboundRecord }
@@ -316,7 +316,7 @@ function read(frame: Frame): BackupRecord {
     case frameKinds.execution:
       return {
         type: 'execution',
-        record: withPossibleName(executionCodec.decode(reader.bytes())),
+        record: withPossibleName(attemptCodec.decode(reader.bytes())),
         output: reader.bytes(),
       };
     case frameKinds.note:
@@ -345,7 +345,7 @@ function read(frame: Frame): BackupRecord {
 }
 
 /** The node name becomes part of a storage key. An invalid name would stop every server that applies the record. */
-function withPossibleName(record: ExecutionRecord): ExecutionRecord {
+function withPossibleName(record: AttemptRecord): AttemptRecord {
   if (record.node !== noNode && !isNodeName(record.node))
     throw new BackupInvalid('the backup contains an invalid node name');
   if (record.compressedBytes !== undefined) throw new BackupInvalid('the backup contains an invalid attempt');
@@ -701,15 +701,15 @@ function* planFrames(
   }
 }
 
-/** Each execution has its own frame, because outputs can be long. */
+/** Each attempt has its own frame, because outputs can be long. */
 function* historyFrames(
   snapshot: StoredTables,
   writer: FrameWriter,
   job: JobRecord,
   isPrevious: boolean,
 ): Generator<Uint8Array> {
-  const { name, executionsKept, notesKept, openRuns } = job;
-  const runs = executionsKept + openRuns === 0 ? [] : snapshot.list('runs', startedRuns(name));
+  const { name, attemptsKept, notesKept, openRuns } = job;
+  const runs = attemptsKept + openRuns === 0 ? [] : snapshot.list('runs', startedRuns(name));
   const separate = runs.some(({ more }) => more !== undefined) ? snapshot.list('attempts', `${name}\0`) : [];
   for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
     isEarlier(a, b) ? -1 : 1,
@@ -718,7 +718,7 @@ function* historyFrames(
     const output =
       shortOutput ??
       (attempt.outputBytes === 0 ? undefined : plainOutput(attempt, snapshot.get('outputs', outputKey(attempt))));
-    const record = executionCodec.encode(execution);
+    const record = attemptCodec.encode(execution);
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
   const absences = notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name));

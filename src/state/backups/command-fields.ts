@@ -14,7 +14,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { calendarRecord } from '../calendars/records.ts';
-import { type PreviousExecution, previousNote } from '../conversion/previous-records.ts';
+import { type PreviousAttempt, previousNote } from '../conversion/previous-records.ts';
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
@@ -22,7 +22,7 @@ import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
-import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { backedUpWork } from '../runs/not-done/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import {
   backedUpAudit,
@@ -41,7 +41,7 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
 
 const { urlSecret, days, health, isApplied, applied, ...earlierAttachments } = jobAttachments;
 
-/** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
+/** A record from a backup. Attempts in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
   job: [
     1,
@@ -62,7 +62,7 @@ export const importItem = tagged({
       applied,
     }),
   ],
-  execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
+  execution: [2, record({ record: stored<PreviousAttempt>(tables.attempts), output: bytes })],
   /** Only in the backups of release 0.6 and earlier. */
   note: [3, record({ stamp: long<Stamp>(), note: stored(previousNote) })],
   /** Pools, calendars and secrets are restored before the jobs that use them. */

@@ -4,16 +4,16 @@ import { deliveryKey } from '../inbound/deliveries.ts';
 import type { Delivery } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
+import type { BackedUpWork } from '../runs/not-done/saved-records.ts';
+import { awaitedPings, saveHeldRuns, saveRows, saveSteps, saveWork } from '../runs/not-done/saved-work.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { awaitedPings, saveHeldRuns, saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
 import type { BackedUpDelivery } from './records.ts';
 
 /** Unfinished work continues in the original cluster, so after a restore, it may have run. */
 export function* workOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): Generator<BackedUpWork> {
-  const { status, failuresInRow, failure, executionsRunning } = job;
+  const { status, failuresInRow, failure, attemptsRunning } = job;
   // Running attempts are restored as lost, which is a failure too.
-  const keepsHealth = failure !== null || executionsRunning === 0;
+  const keepsHealth = failure !== null || attemptsRunning === 0;
   for (const piece of saveWork(snapshot, job, nowMs, () => ({ state: 'lost', reason: because('open_in_backup') })))
     yield piece.isFirst && keepsHealth ? { ...piece, health: { status, failuresInRow, failure } } : piece;
   yield* saveHeldRuns(snapshot, job);

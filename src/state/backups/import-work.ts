@@ -7,22 +7,22 @@ import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/launch/purposes.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
+import { resumeHeldRuns } from '../runs/not-done/resume-held-runs.ts';
+import type { BackedUpWork } from '../runs/not-done/saved-records.ts';
+import { restoreWork } from '../runs/not-done/saved-work.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import { resumeHeldRuns } from '../runs/unrepeated/resume-held-runs.ts';
-import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { restoreWork } from '../runs/unrepeated/saved-work.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import { recordDecision } from '../runs/verdict/decisions.ts';
 import type { BackedUpDelivery, RestoreGap } from './records.ts';
 
 /* Restores what a job still has to do. None of it starts by itself, because the original cluster may have done it. */
 
 export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs, out: Change[]): void {
-  const replacedMs = work.isFirst ? ledger.job(work.job)?.unrepeated?.latestMs : undefined;
+  const replacedMs = work.isFirst ? ledger.job(work.job)?.notDone?.latestMs : undefined;
   restoreWork(ledger, work, nowMs, out);
   if (work.held !== undefined) resumeHeldRuns(ledger, work.job, work.held, nowMs, out);
   // The list of the backup replaces the job's own, whose work must not seem done afterwards.
-  if (replacedMs !== undefined && replacedMs > (ledger.job(work.job)?.unrepeated?.latestMs ?? 0))
+  if (replacedMs !== undefined && replacedMs > (ledger.job(work.job)?.notDone?.latestMs ?? 0))
     recordDecision(ledger, work.job, 'dismissed', { forMs: replacedMs });
   const job = ledger.job(work.job);
   if (job !== undefined && work.pings !== undefined) resumePings(ledger, job, work.pings, out);
@@ -47,7 +47,7 @@ export function importDelivery(ledger: Ledger, { job, delivery, body }: BackedUp
 export function importGap(ledger: Ledger, { job: name, open, due }: RestoreGap, nowMs: WallMs, out: Change[]): void {
   for (const work of open) {
     const job = ledger.job(name);
-    const listed = job && findUnrepeated(ledger.runs.reads, job, work);
+    const listed = job && findNotDone(ledger.runs.reads, job, work);
     if (job === undefined || listed === undefined) continue;
     passOn(ledger, job, { purpose: listed.purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: nowMs }, out);
   }

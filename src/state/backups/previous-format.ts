@@ -6,10 +6,10 @@ import { allowTag, withAllowList } from '../nodes/allow-lists.ts';
 import { findRefusingNodes, type NodeContext } from '../nodes/lost-nodes.ts';
 import { tagsWithName } from '../nodes/targets.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
+import type { BackedUpWork } from '../runs/not-done/saved-records.ts';
 import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons/reasons.ts';
 import type { Run } from '../runs/records.ts';
-import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { outboundNodeOf } from '../runs/verdict/due-work.ts';
 
 /* The previous release ignores fields that it doesn't know, but rejects unknown values. */

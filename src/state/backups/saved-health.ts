@@ -14,7 +14,7 @@ type SavedHealth = NonNullable<Extract<ImportItem, { readonly type: 'job' }>['he
 /** Running attempts are restored as lost, so their runs count as failures. */
 export function healthOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): SavedHealth {
   let health = job;
-  const runs = job.executionsRunning === 0 ? [] : snapshot.list('runs', startedRuns(job.name));
+  const runs = job.attemptsRunning === 0 ? [] : snapshot.list('runs', startedRuns(job.name));
   for (const run of runs) {
     const purpose = run.result === null ? purposeOf(run) : null;
     if (purpose === null || !attemptsOf(snapshot, run).some(({ state }) => state.result === 'running')) continue;

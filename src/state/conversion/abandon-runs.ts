@@ -13,14 +13,14 @@ const lostOutput = new TextEncoder().encode(
 /**
  * Called for entries that a release before the previous one has left in the log. That release may have started other runs
  * for them than this one would, or the same runs with other stamps. So no run that results from them may start: its
- * executions are recorded as lost, and its waiting attempts are dropped. `first`: the first change of the entry.
+ * attempts are recorded as lost, and its waiting attempts are dropped. `first`: the first change of the entry.
  */
 export function abandonRuns(ledger: Ledger, out: Change[], first: number): void {
   // The list grows while it is iterated, because the end of a run can trigger other jobs.
   for (let at = first; at < out.length; at += 1) {
     const change = out[at];
     const nowNs = ledger.lastStampNs;
-    if (change?.type === 'executionOpened') {
+    if (change?.type === 'attemptOpened') {
       const { job, stamp, node, assignedAtNs } = change.start;
       const times = { startedAtNs: assignedAtNs, finishedAtNs: assignedAtNs, retryAtMs: noRetry };
       applyFinish(

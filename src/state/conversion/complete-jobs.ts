@@ -12,10 +12,10 @@ import { stateWrites } from '../machine/state-writes.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
+import { deriveFromPastRuns } from '../runs/not-done/past-runs.ts';
 import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
 import { takeRefusedEvents } from '../runs/planned/plan-ledger.ts';
 import type { Run, StoredOrigin } from '../runs/records.ts';
-import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { deriveDecision } from '../runs/verdict/decisions.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import type { ConversionStep } from './conversion-step.ts';
@@ -110,7 +110,7 @@ function inferOrigin({ cause, startedBy }: Run): StoredOrigin {
 
 /** Begins the lines of a job with the deleted runs that its history still has. Returns the number of their ranges. */
 function beginDays({ runs, overlay }: Ledger, job: JobRecord, nowMs: WallMs): number {
-  const { name, successCount, errorCount, executionsKept } = job;
+  const { name, successCount, errorCount, attemptsKept } = job;
   const ranges: OutcomeRange[] = [];
   overlay.table('history').visit(`${name}\0`, (_, record) => {
     ranges.push(...record.ranges);
@@ -124,7 +124,7 @@ function beginDays({ runs, overlay }: Ledger, job: JobRecord, nowMs: WallMs): nu
     ranges.filter(({ kind, lastMs }) => kind !== 'succeeded' || lastMs >= sinceMs),
   );
   const hasDeletedRuns =
-    overlay.table('deletedMinutes').get(name) !== undefined || successCount + errorCount > executionsKept;
+    overlay.table('deletedMinutes').get(name) !== undefined || successCount + errorCount > attemptsKept;
   if (hasDeletedRuns) runs.days.markGap(name, nowMs);
   return ranges.length;
 }

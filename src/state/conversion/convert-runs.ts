@@ -5,13 +5,13 @@ import { runOfAbsence } from '../runs/absences/absences.ts';
 import type { OutcomeKind } from '../runs/history/history-records.ts';
 import { currentGapMs, forDueTime, forPlan, forRequest, repeating } from '../runs/launch/purposes.ts';
 import { leavesOutNodes } from '../runs/reasons/reasons.ts';
-import { type ExecutionRecord, newRun, type Run } from '../runs/records.ts';
+import { type AttemptRecord, newRun, type Run } from '../runs/records.ts';
 import { endStateOf, lastAttempts, withResult, withStop } from '../runs/results/run-results.ts';
 import { isRepetition, isTrialRun } from '../runs/runs.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
 import { guessRepetitions, recountNodes } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
-import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previous-records.ts';
+import type { PreviousAttempt, PreviousNote, PreviousOpenRun } from './previous-records.ts';
 
 /**
  * If a manual run of a release before 0.5 began later than this after its due time, it repeated a past due time. These
@@ -20,12 +20,12 @@ import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previou
 const MAX_MANUAL_DELAY_MS = 1_000;
 
 /**
- * Stores a run of which an earlier release only has the executions and, if it hasn't ended, a record. `known`: its result,
- * if that release has stored one. It may tell of nodes whose executions were deleted.
+ * Stores a run of which an earlier release only has the attempts and, if it hasn't ended, a record. `known`: its result,
+ * if that release has stored one. It may tell of nodes whose attempts were deleted.
  */
 export function storeConvertedRun(
   runs: RunLedger,
-  executions: readonly PreviousExecution[],
+  executions: readonly PreviousAttempt[],
   open?: PreviousOpenRun,
   known?: OutcomeKind,
 ): Run {
@@ -50,21 +50,21 @@ export function storeConvertedRun(
   };
   const run = open === undefined ? endedRun(plain, attempts, known) : unfinishedRun(plain, attempts);
   runs.put({ ...run, result: null });
-  for (const attempt of attempts) runs.addExecution(runs.get(run) ?? run, attempt);
+  for (const attempt of attempts) runs.storeAttempt(runs.get(run) ?? run, attempt);
   runs.change(run, (complete) => ({ ...complete, result: run.result }));
   return run;
 }
 
-/** Adds an execution from a backup to a run that has ended, and derives its result again. */
-export function addConvertedAttempt(runs: RunLedger, run: Run, { nodeCounts, ...attempt }: PreviousExecution): void {
-  const earlier = attempt.attempt === 1 || attempt.repeats !== undefined ? [] : runs.executionsOf(run);
+/** Adds an attempt from a backup to a run that has ended, and derives its result again. */
+export function addConvertedAttempt(runs: RunLedger, run: Run, { nodeCounts, ...attempt }: PreviousAttempt): void {
+  const earlier = attempt.attempt === 1 || attempt.repeats !== undefined ? [] : runs.attemptsOfRun(run);
   const linked = earlier.length === 0 ? attempt : (guessRepetitions([...earlier, attempt]).at(-1) ?? attempt);
-  runs.addExecution(run, linked);
-  const attempts = runs.executionsOf(run);
+  runs.storeAttempt(run, linked);
+  const attempts = runs.attemptsOfRun(run);
   runs.change(run, (stored) => endedRun({ ...stored, ...nodeCounts }, attempts, undefined));
 }
 
-function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: OutcomeKind | undefined): Run {
+function endedRun(run: Run, attempts: readonly AttemptRecord[], known: OutcomeKind | undefined): Run {
   const counted = recountNodes(run, attempts);
   const { succeeded, failed } = counted;
   const isMixed = known === 'partially_failed' && run.cause === 'schedule';
@@ -75,7 +75,7 @@ function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: Outcome
   );
 }
 
-function unfinishedRun(run: Run, attempts: readonly ExecutionRecord[]): Run {
+function unfinishedRun(run: Run, attempts: readonly AttemptRecord[]): Run {
   const ended = lastAttempts(attempts).filter(({ state }) => state.result !== 'running');
   const lost = Math.min(run.failed, ended.filter((one) => endStateOf(one) === 'lost').length);
   return ended.reduce<Run>((stopped, { stop }) => (stop === null ? stopped : withStop(stopped, stop)), {

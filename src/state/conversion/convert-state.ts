@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import {
-  executionId,
+  attemptIdOf,
   idOfStamp,
   type JobName,
   jobName,
@@ -32,7 +32,7 @@ import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { addConvertedPlan } from '../runs/planned/convert-plans.ts';
 import { recordOfPlan, withoutStart } from '../runs/planned/planned-record.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
-import { type ExecutionRecord, newRun, type PlannedRun, type Run, workKey } from '../runs/records.ts';
+import { type AttemptRecord, newRun, type PlannedRun, type Run, workKey } from '../runs/records.ts';
 import { lastAttempts, withResult } from '../runs/results/run-results.ts';
 import { isRepetition } from '../runs/runs.ts';
 import { RunLedger } from '../runs/storage/run-ledger.ts';
@@ -44,8 +44,8 @@ import { mayRepeat } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
 import {
   type MinuteStats,
+  type PreviousAttempt,
   type PreviousBackfill,
-  type PreviousExecution,
   type PreviousTable,
   previousTables,
 } from './previous-records.ts';
@@ -67,7 +67,7 @@ export function convertNext(store: Store, origin: number, zones?: ZoneSource): C
 /** Replaces the tables of releases before 0.7. Their jobs are only counted when they are completed. */
 function convertTables(step: Step, origin: number): ConversionStep {
   const { job, openRun, outcomes } = previousTables;
-  // Deleted jobs can still have running executions and outcomes.
+  // Deleted jobs can still have running attempts and outcomes.
   const table = [job, openRun, outcomes].find((each) => step.nextJob(each, '') !== undefined);
   if (table === undefined)
     return { writes: step.convertOthers() ?? step.deleteOldTables() ?? step.endTables(origin), jobs: 0 };
@@ -141,8 +141,8 @@ class Step {
     }
     const records = this.#values(previousTables.outcomes, name).toSorted((a, b) => a.ordinal - b.ordinal);
     const history = records.flatMap(({ ranges }) => ranges);
-    const executions = this.#values(previousTables.execution, name);
-    const runs = this.#convertRuns(name, executions, history);
+    const attempts = this.#values(previousTables.execution, name);
+    const runs = this.#convertRuns(name, attempts, history);
     for (const [key, note] of job?.notesKept === 0 ? [] : this.#take(previousTables.note, name)) {
       const isCounted = findRange(history, note.toMs, isDueOutcome) !== null;
       this.#runs.putAbsence(convertNote(this.#runs, note, stamp(BigInt(key.slice(name.length + 1))), isCounted));
@@ -151,7 +151,7 @@ class Step {
     for (const run of runs)
       if (run.result !== null && (!isRepetition(run) || replacesResult(run))) removeResult(history, run.scheduledAtMs);
     if (history.length > 0) this.#runs.history.change(name, (ranges) => ranges.push(...history));
-    const first = executions.reduce(
+    const first = attempts.reduce(
       (min, one) => (one.state.result === 'running' ? min : Math.min(min, minuteOf(wallMsOf(one.finishedAtNs)))),
       Number.POSITIVE_INFINITY,
     );
@@ -191,14 +191,10 @@ class Step {
     ids.put(name, idOfStamp(this.#meta.lastStamp));
   }
 
-  #convertRuns(
-    name: JobName,
-    executions: readonly PreviousExecution[],
-    history: readonly OutcomeRange[],
-  ): readonly Run[] {
+  #convertRuns(name: JobName, attempts: readonly PreviousAttempt[], history: readonly OutcomeRange[]): readonly Run[] {
     const open = new Map(this.#values(previousTables.openRun, name).map((run) => [run.runStamp, run]));
-    const byRun = new Map<Stamp, PreviousExecution[]>([...open.keys()].map((runStamp) => [runStamp, []]));
-    for (const one of executions) if (byRun.get(one.runStamp)?.push(one) === undefined) byRun.set(one.runStamp, [one]);
+    const byRun = new Map<Stamp, PreviousAttempt[]>([...open.keys()].map((runStamp) => [runStamp, []]));
+    for (const one of attempts) if (byRun.get(one.runStamp)?.push(one) === undefined) byRun.set(one.runStamp, [one]);
     const mixed = history.filter(({ kind }) => kind === 'partially_failed');
     const runs = [...byRun].map(([runStamp, own]) => {
       const known = own[0] && findRange(mixed, own[0].scheduledAtMs, isDueOutcome)?.kind;
@@ -217,7 +213,7 @@ class Step {
   }
 
   #convertWork(name: JobName): void {
-    const repeated = new Set<ExecutionRecord['repeats']>();
+    const repeated = new Set<AttemptRecord['repeats']>();
     for (const { waitsFor, sinceMs, ...fields } of this.#values(previousTables.work, name)) {
       const work = {
         ...fields,
@@ -225,11 +221,11 @@ class Step {
       };
       const before = isFirstAttempt(work.reason)
         ? []
-        : lastAttempts(this.#runs.executionsOf(work)).filter(
+        : lastAttempts(this.#runs.attemptsOfRun(work)).filter(
             (one) => firstResultOf(one) === (work.reason === 'retry' ? 'failed' : 'lost'),
           );
       const repeats = before
-        .flatMap((one) => (mayRepeat(work, one) ? executionId(one.stamp, one.node) : []))
+        .flatMap((one) => (mayRepeat(work, one) ? attemptIdOf(one.stamp, one.node) : []))
         .find((id) => !repeated.has(id));
       repeated.add(repeats);
       this.#overlay.table('work').put(workKey(name, work.stamp), repeats === undefined ? work : { ...work, repeats });
@@ -251,7 +247,7 @@ class Step {
         reason ?? because('rerun_stopped'),
       );
     }
-    for (const lost of this.#values(previousTables.lostExecution)) {
+    for (const lost of this.#values(previousTables.lostAttempt)) {
       const { job, runStamp, scheduledAtMs, cause, nodeCounts = { succeeded: 0, failed: 1 } } = lost;
       const run = withResult(
         { ...newRun(job, runStamp, scheduledAtMs, cause, 0), ...nodeCounts, lost: 1 },

@@ -1,6 +1,6 @@
 import type { Ledger } from '../machine/ledger.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { isPlannedWork, undoneTotalsOf, writeUndonePlan } from '../runs/unrepeated/undone-plans.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
+import { isPlannedWork, undoneTotalsOf, writeUndonePlan } from '../runs/not-done/undone-plans.ts';
 
 /**
  * Releases before 0.12 list planned runs among the other work that is not done. Moves those among the next records to
@@ -8,9 +8,9 @@ import { isPlannedWork, undoneTotalsOf, writeUndonePlan } from '../runs/unrepeat
  */
 export function moveUndonePlans(ledger: Ledger, most: number): boolean {
   const { overlay } = ledger;
-  const table = overlay.table('unrepeated');
-  const next = new Map<string, UnrepeatedRun>();
-  const add = (key: string, run: UnrepeatedRun): boolean => {
+  const table = overlay.table('notDone');
+  const next = new Map<string, NotDoneRun>();
+  const add = (key: string, run: NotDoneRun): boolean => {
     next.set(key, run);
     return next.size < most;
   };
@@ -18,12 +18,12 @@ export function moveUndonePlans(ledger: Ledger, most: number): boolean {
   for (const [key, run] of next) {
     overlay.setSingle('convertedWork', key);
     const job = isPlannedWork(run.purpose) ? ledger.job(run.job) : undefined;
-    if (job?.unrepeated == null) continue;
+    if (job?.notDone == null) continue;
     table.delete(key);
     writeUndonePlan(overlay, ledger.idOf(job.name), run, 1);
     // Release 0.10 hasn't counted them separately.
     const planRecords = undoneTotalsOf(ledger.runs.reads, job.name).runs;
-    ledger.changeProgress(job, { unrepeated: { ...job.unrepeated, planRecords } });
+    ledger.changeProgress(job, { notDone: { ...job.notDone, planRecords } });
   }
   return next.size === most;
 }

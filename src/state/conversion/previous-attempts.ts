@@ -1,13 +1,13 @@
-import { executionId } from '../../common/units.ts';
+import { attemptIdOf } from '../../common/units.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../runs/records.ts';
+import type { AttemptRecord, Run, UnplacedWork } from '../runs/records.ts';
 import { countNode, lastAttempts } from '../runs/results/run-results.ts';
 
 /**
  * Returns a run whose counters are those of its last attempts. Where late results have made the counters wrong, the
  * result follows from the attempts, unless retention has deleted some of them.
  */
-export function recountNodes(run: Run, attempts: readonly ExecutionRecord[]): Run {
+export function recountNodes(run: Run, attempts: readonly AttemptRecord[]): Run {
   const last = lastAttempts(guessRepetitions(attempts));
   const { stop: _, ...unstopped } = run;
   const { ownFailures: __, ...counted } = last.reduce(countNode, {
@@ -27,13 +27,10 @@ export function recountNodes(run: Run, attempts: readonly ExecutionRecord[]): Ru
  * or, if there is none, a previous attempt on another node that didn't succeed. Unless `isOnlyEnded` is set, this can
  * even be one that is still running, as that release assumes.
  */
-export function guessRepetitions(
-  attempts: readonly ExecutionRecord[],
-  isOnlyEnded = false,
-): readonly ExecutionRecord[] {
+export function guessRepetitions(attempts: readonly AttemptRecord[], isOnlyEnded = false): readonly AttemptRecord[] {
   const retries = attempts.filter(({ attempt }) => attempt > 1);
   if (retries.length === 0) return attempts;
-  const repeated = new Map<ExecutionRecord, ExecutionRecord>();
+  const repeated = new Map<AttemptRecord, AttemptRecord>();
   const open = new Set(
     attempts.filter((one) => firstResultOf(one) !== 'success' && !(isOnlyEnded && firstResultOf(one) === 'running')),
   );
@@ -51,10 +48,10 @@ export function guessRepetitions(
   return attempts.map((one) => {
     const { repeats: _, ...attempt } = one;
     const before = repeated.get(one);
-    return before === undefined ? attempt : { ...attempt, repeats: executionId(before.stamp, before.node) };
+    return before === undefined ? attempt : { ...attempt, repeats: attemptIdOf(before.stamp, before.node) };
   });
 }
 
 /** Whether waiting work is assumed to repeat an attempt. A lost attempt may be repeated on any node. */
-export const mayRepeat = ({ runStamp, attempt, node }: UnplacedWork, before: ExecutionRecord): boolean =>
+export const mayRepeat = ({ runStamp, attempt, node }: UnplacedWork, before: AttemptRecord): boolean =>
   runStamp === before.runStamp && attempt === before.attempt + 1 && (node === null || node === before.node);

@@ -4,8 +4,8 @@ import type { Delivery } from '../inbound/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { forRequest } from '../runs/launch/purposes.ts';
+import { notDoneRuns } from '../runs/not-done/not-done-reads.ts';
 import { keyOfRun } from '../runs/records.ts';
-import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 
 /** Returns the deliveries that release 0.8 has stored for a job, without their states. */
 export function previousDeliveriesOf(
@@ -14,7 +14,7 @@ export function previousDeliveriesOf(
 ): readonly Omit<Delivery, 'state'>[] {
   const previous = reads.get('previousDeliveries', job);
   if (previous === undefined) return [];
-  const listed = new Map(unrepeatedRuns(reads, job, 'limited').map(({ input, purpose }) => [input?.delivery, purpose]));
+  const listed = new Map(notDoneRuns(reads, job, 'limited').map(({ input, purpose }) => [input?.delivery, purpose]));
   return previous.map((one) => {
     const ownStamp = stamp(BigInt(one.id));
     const stored = listed.get(one.id) ?? reads.get('runs', keyOfRun(job, one.runStamp))?.purpose;

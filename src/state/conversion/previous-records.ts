@@ -25,8 +25,8 @@ import {
 } from '../runs/history/history-records.ts';
 import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import {
+  type AttemptRecord,
   causes,
-  type ExecutionRecord,
   lateStartCauses,
   plannedRun,
   type Run,
@@ -36,7 +36,7 @@ import {
   runRef,
   startedBy,
 } from '../runs/records.ts';
-import { executionCodec } from '../runs/storage/run-codec.ts';
+import { attemptCodec } from '../runs/storage/run-codec.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
 import { reasonOfText } from './previous-reasons.ts';
 
@@ -112,8 +112,8 @@ const backfill = record({
 });
 export type PreviousBackfill = Static<typeof backfill>;
 
-/** An execution can have the results on all nodes of its run. */
-export type PreviousExecution = ExecutionRecord & { readonly nodeCounts?: Pick<Run, 'succeeded' | 'failed'> };
+/** An attempt can have the results on all nodes of its run. */
+export type PreviousAttempt = AttemptRecord & { readonly nodeCounts?: Pick<Run, 'succeeded' | 'failed'> };
 
 /** The results of all runs of a job, by due time. Ranges are stored as a flat list. */
 function decodeOutcomes(bytes: Uint8Array): HistoryRecord {
@@ -171,10 +171,10 @@ const previous = <Value>(code: number, { decode }: Pick<RecordCodec<Value>, 'dec
   decode,
 });
 
-/** The codes of these tables must never be used again, except for that of the executions, which are now `attempts`. */
+/** The codes of these tables must never be used again, except for that of the attempts, which are now `attempts`. */
 export const previousTables = {
   job: previous(2, { decode: decodeJob }),
-  execution: previous<PreviousExecution>(3, executionCodec),
+  execution: previous<PreviousAttempt>(3, attemptCodec),
   openRun: previous(5, fields(openRun)),
   work: previous(6, fields(work)),
   note: previous(7, previousNote),
@@ -189,7 +189,7 @@ export const previousTables = {
     fields(record({ first: long<Stamp>(), succeeded: listOf(text<NodeName>()), latest: long<Stamp>() })),
   ),
   outcomes: previous(60, { decode: decodeOutcomes }),
-  lostExecution: previous<PreviousExecution>(82, executionCodec),
+  lostAttempt: previous<PreviousAttempt>(82, attemptCodec),
   days: previous(90, field(minuteStats)),
   jobStats: previous(104, field(listOf(minuteStats))),
 } as const;

@@ -5,7 +5,7 @@ import { defaultExpectCode } from '../jobs/definition/http-config.ts';
 import { interpreterOf } from '../jobs/definition/script-config.ts';
 import { withoutPipefail } from '../jobs/definition/script-failures.ts';
 import type { JobDefinition } from '../jobs/records.ts';
-import type { ExecutionStart } from '../machine/changes.ts';
+import type { AttemptStart } from '../machine/changes.ts';
 import { runsProgram, withFormerMeaning } from './former-commands.ts';
 
 /*
@@ -49,7 +49,7 @@ export const settingsFor013 = (job: Configured): StringMap | null =>
   withChanges(job.executorConfig, changesFor013(job));
 
 /** Marks a start with the defaults of 0.14. */
-export function withCurrentDefaults(start: ExecutionStart): ExecutionStart {
+export function withCurrentDefaults(start: AttemptStart): AttemptStart {
   const changes = changesFor013(start);
   const own = Object.keys(changes)
     .map((key) => [key, start.executorConfig?.[key] ?? ''] as const)
@@ -59,5 +59,5 @@ export function withCurrentDefaults(start: ExecutionStart): ExecutionStart {
 }
 
 /** Returns the settings with which a node of this release runs an attempt. */
-export const settingsOfStart = (start: ExecutionStart): StringMap | null =>
+export const settingsOfStart = (start: AttemptStart): StringMap | null =>
   start.jobSettings === undefined ? withFormerMeaning(start) : withChanges(start.executorConfig, start.jobSettings);

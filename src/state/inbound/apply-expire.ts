@@ -8,7 +8,7 @@ import { encodeText } from '../outputs/outputs.ts';
 import { plainEnding } from '../runs/attempts/endings.ts';
 import { expireCycles } from '../runs/chains/apply-after.ts';
 import { forDueTime } from '../runs/launch/purposes.ts';
-import type { ExecutionRecord } from '../runs/records.ts';
+import type { AttemptRecord } from '../runs/records.ts';
 import { beginElsewhere } from './apply-ping.ts';
 import { endElsewhere } from './apply-result.ts';
 import type { Expire } from './command-fields.ts';
@@ -38,7 +38,7 @@ export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: E
   return DONE;
 }
 
-function expireAttempt(ledger: Ledger, record: ExecutionRecord | undefined, nowNs: WallNs, out: Change[]): void {
+function expireAttempt(ledger: Ledger, record: AttemptRecord | undefined, nowNs: WallNs, out: Change[]): void {
   if (record?.state.type !== 'awaited') return;
   const startedMs = wallMsOf(record.startedAtNs);
   const code = mayBeUnheard(ledger, startedMs) ? 'unheard' : 'no_result';

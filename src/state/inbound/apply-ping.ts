@@ -10,7 +10,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { encodeText } from '../outputs/outputs.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
-import type { ExecutionRecord } from '../runs/records.ts';
+import type { AttemptRecord } from '../runs/records.ts';
 import { endElsewhere } from './apply-result.ts';
 import type { Ping } from './command-fields.ts';
 import { awaitResult, withMoreOutput } from './deadlines.ts';
@@ -55,7 +55,7 @@ export function applyPing(ledger: Ledger, ping: Ping, out: Change[]): CommandRes
   }
 }
 
-function record(ledger: Ledger, job: JobRecord, ping: Ping, attempt: ExecutionRecord, out: Change[]): CommandResult {
+function record(ledger: Ledger, job: JobRecord, ping: Ping, attempt: AttemptRecord, out: Change[]): CommandResult {
   const { signal, rid, report, nowNs } = ping;
   const { runStamp } = attempt;
   const nowMs = wallMsOf(nowNs);
@@ -88,12 +88,12 @@ function keepEarlyOutput(ledger: Ledger, { name }: JobRecord, more: Uint8Array):
 
 const NEWLINE = 10;
 
-function withEarlyOutput(ledger: Ledger, attempt: ExecutionRecord): ExecutionRecord {
+function withEarlyOutput(ledger: Ledger, attempt: AttemptRecord): AttemptRecord {
   const { earlyOutput, ...pings } = pingsOf(ledger, attempt.job);
   if (earlyOutput === undefined) return attempt;
   ledger.overlay.table('pings').put(attempt.job, pings);
   const extended = withMoreOutput(ledger, attempt, earlyOutput);
-  ledger.runs.putExecution(extended);
+  ledger.runs.putAttempt(extended);
   return extended;
 }
 
@@ -103,7 +103,7 @@ export function beginElsewhere(
   origin: 'ping' | 'silence',
   run: NewRun,
   out: Change[],
-): ExecutionRecord | undefined {
+): AttemptRecord | undefined {
   const fate = enterRun(ledger, { origin: { type: origin }, run: { ...run, ignoresPauses: false } }, out);
   if (fate.type !== 'starts') return undefined;
   const attempt = ledger.runs.execution(run.job, fate.runStamp, noNode);

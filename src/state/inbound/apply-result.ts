@@ -7,7 +7,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { applyFinish, transitions } from '../runs/attempts/end-attempt.ts';
 import type { AttemptReport } from '../runs/command-fields.ts';
 import { noRetry } from '../runs/launch/launch-rules.ts';
-import type { ExecutionRecord } from '../runs/records.ts';
+import type { AttemptRecord } from '../runs/records.ts';
 import { retryTimeOf } from '../runs/retries/retries.ts';
 import type { LateResult } from './command-fields.ts';
 import { outputWith } from './deadlines.ts';
@@ -31,7 +31,7 @@ export function applyLateResult(ledger: Ledger, command: LateResult, out: Change
 /** Ends an attempt that no node reports on. From here on, it is handled like any other result. */
 export function endElsewhere(
   ledger: Ledger,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   {
     outcome,
     output: more,

@@ -1,17 +1,17 @@
 import { joinTail } from '../../common/tail-buffer.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
-import { executionId, wallMs } from '../../common/units.ts';
+import { attemptIdOf, wallMs } from '../../common/units.ts';
 import { timeKey } from '../machine/keys.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { outputLimits } from '../outputs/limits.ts';
 import type { FinishItem } from '../runs/command-fields.ts';
-import type { ExecutionRecord } from '../runs/records.ts';
+import type { AttemptRecord } from '../runs/records.ts';
 import type { WaitingDueTime } from './records.ts';
 
 /* The table `awaited` is sorted by deadline. Its keys contain no name, so a rename only changes the values. */
 
-const attemptKey = ({ stamp, node }: ExecutionRecord, untilMs: WallMs): string =>
-  timeKey(untilMs) + executionId(stamp, node);
+const attemptKey = ({ stamp, node }: AttemptRecord, untilMs: WallMs): string =>
+  timeKey(untilMs) + attemptIdOf(stamp, node);
 
 const dueTimeKey = (jobId: string, { dueMs, untilMs }: WaitingDueTime): string =>
   `${timeKey(untilMs)}${jobId} ${dueMs}`;
@@ -20,17 +20,17 @@ const dueTimeKey = (jobId: string, { dueMs, untilMs }: WaitingDueTime): string =
 export const deadlineOfKey = (key: string): WallMs => wallMs(Number(key.slice(0, timeKey(wallMs(0)).length)));
 
 /** Stores an attempt that runs elsewhere. If a user has stopped it, it only waits for the scheduler to end it. */
-export function awaitResult(ledger: Ledger, record: ExecutionRecord, untilMs: WallMs): void {
+export function awaitResult(ledger: Ledger, record: AttemptRecord, untilMs: WallMs): void {
   dropDeadline(ledger, record);
   const state = { type: 'awaited', result: 'running', untilMs: record.stop === null ? untilMs : wallMs(0) } as const;
   const { job, scheduledAtMs: dueMs, stamp, node } = record;
-  ledger.runs.putExecution({ ...record, state });
+  ledger.runs.putAttempt({ ...record, state });
   ledger.overlay
     .table('awaited')
-    .put(attemptKey(record, state.untilMs), { job, dueMs, execution: executionId(stamp, node) });
+    .put(attemptKey(record, state.untilMs), { job, dueMs, execution: attemptIdOf(stamp, node) });
 }
 
-export function dropDeadline({ overlay }: Ledger, record: ExecutionRecord): void {
+export function dropDeadline({ overlay }: Ledger, record: AttemptRecord): void {
   if (record.state.type === 'awaited') overlay.table('awaited').delete(attemptKey(record, record.state.untilMs));
 }
 
@@ -54,7 +54,7 @@ export function dropJoinDeadline(ledger: Ledger, job: JobName, atMs: WallMs): vo
 }
 
 /** Returns an attempt that runs elsewhere with more output. Only the end of a long output is kept. */
-export function withMoreOutput(ledger: Ledger, record: ExecutionRecord, more: Uint8Array): ExecutionRecord {
+export function withMoreOutput(ledger: Ledger, record: AttemptRecord, more: Uint8Array): AttemptRecord {
   const { output, droppedBytes } = outputWith(ledger, record, more);
   const { shortOutput: _, compressedBytes: __, ...rest } = record;
   return ledger.runs.withOutput({ ...rest, outputBytes: output.length, droppedBytes }, output);
@@ -65,7 +65,7 @@ const NEWLINE = 10;
 /** Each piece of output begins on a new line. If the attempt ends with an error line, that becomes the first one. */
 export function outputWith(
   { runs }: Ledger,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   added: Uint8Array,
   hasErrorLine = false,
 ): Pick<FinishItem, 'output' | 'droppedBytes'> {

@@ -4,8 +4,8 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { isBelated } from '../runs/launch/purposes.ts';
+import { findRecord } from '../runs/not-done/not-done-reads.ts';
 import type { EndedRun, RunInput } from '../runs/records.ts';
-import { findRecord } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { Delivery, DeliveryTotals } from './records.ts';
 
 /* The ID and the body of a delivery follow its work. Only this file writes the tables of deliveries. */

@@ -16,10 +16,10 @@ import { recordSkippedRun } from '../runs/absences/absences.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { forDueTime, repeating } from '../runs/launch/purposes.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
 import type { ReasonCode } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunPurpose } from '../runs/records.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import { awaitPing, dropPingDeadline } from './deadlines.ts';
 import { graceMsOf } from './grace.ts';
 import type { Pings, WaitingDueTime } from './records.ts';
@@ -130,7 +130,7 @@ export function takeDueTime(
   // A job that was late, or was started again after a failure, has now done the work of its last due time.
   const lastMs = wallMs(Math.max(job.highWaterMs, earlyDueMs));
   const isForLast = nowMs - offsetMs === lastMs && !job.disabled;
-  const missed = isForLast ? findUnrepeated(ledger.runs.reads, job, forDueTime(lastMs)) : undefined;
+  const missed = isForLast ? findNotDone(ledger.runs.reads, job, forDueTime(lastMs)) : undefined;
   const startedBy = { how: missed === undefined ? 'ping' : 'late_ping', who: '' } as const;
   const repair = missed && repeating(missed.purpose);
   return { cause: 'manual', scheduledAtMs: repair?.forMs ?? nowMs, purpose: repair, startedBy };

@@ -11,7 +11,7 @@ export function moveInbound(ledger: Ledger, job: JobRecord, from: JobName): void
   const secret = takeUrl(overlay, from);
   if (secret !== undefined) putUrl(overlay, job.name, secret);
   for (const due of overlay.table('pings').get(job.name)?.waiting ?? []) awaitPing(ledger, job.name, due);
-  for (const attempt of runs.openRunsOf(job).flatMap((run) => runs.executionsOf(run)))
+  for (const attempt of runs.openRunsOf(job).flatMap((run) => runs.attemptsOfRun(run)))
     if (attempt.state.type === 'awaited') awaitResult(ledger, attempt, attempt.state.untilMs);
 }
 

@@ -2,7 +2,7 @@ import { type WallMs, wallMsOf } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { ExecutionRecord, RunPurpose } from '../runs/records.ts';
+import type { AttemptRecord, RunPurpose } from '../runs/records.ts';
 import { intervalMsOf } from '../schedules/anchors.ts';
 import type { Ping } from './command-fields.ts';
 import { findNextDueTime, findWaitingDueTime, pingsOf } from './due-pings.ts';
@@ -18,7 +18,7 @@ export type PingMatch =
   /** The same request was already recorded. */
   | { readonly type: 'repeat'; readonly of: PingedRun }
   /** The ping ends this attempt, or adds to its output. */
-  | { readonly type: 'continues'; readonly attempt: ExecutionRecord }
+  | { readonly type: 'continues'; readonly attempt: AttemptRecord }
   /** The ping begins a run. Without a due time, that is an additional or a late one. */
   | { readonly type: 'begins'; readonly due: RunPurpose | undefined }
   /** Text for a run that hasn't begun. */
@@ -30,9 +30,9 @@ interface Situation {
   /** The run whose latest ping was identical, and recent. */
   readonly identical: PingedRun | undefined;
   /** The latest run that has started and not ended. */
-  readonly open: ExecutionRecord | undefined;
+  readonly open: AttemptRecord | undefined;
   /** The latest run, if it has ended at its deadline without a result. */
-  readonly unanswered: ExecutionRecord | undefined;
+  readonly unanswered: AttemptRecord | undefined;
   readonly hasRid: boolean;
   readonly waitingDueTime: RunPurpose | undefined;
   readonly nextDueTime: RunPurpose | undefined;
@@ -66,7 +66,7 @@ export const checksumOf = ({ signal, report }: Pick<Ping, 'signal' | 'report'>):
 const checksumOfReport = ({ outcome, output }: Report): number =>
   2 * (crc32c(output) >>> 1) + Number(outcome === 'success');
 
-export const attemptOf = (ledger: Ledger, job: JobRecord, { runStamp }: PingedRun): ExecutionRecord | undefined =>
+export const attemptOf = (ledger: Ledger, job: JobRecord, { runStamp }: PingedRun): AttemptRecord | undefined =>
   ledger.runs.execution(job.name, runStamp, noNode);
 
 function situationOf(ledger: Ledger, job: JobRecord, ping: Ping): Situation {

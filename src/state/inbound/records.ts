@@ -1,4 +1,4 @@
-import type { ExecutionId } from '../../common/units.ts';
+import type { AttemptId } from '../../common/units.ts';
 import { type JobName, nodeName, type Stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Static } from '../../encoding/shapes.ts';
 import {
@@ -61,7 +61,7 @@ export const awaited = record({
   job: text<JobName>(),
   dueMs: amount<WallMs>(),
   /** The attempt with this ID. */
-  execution: later(text<ExecutionId>()),
+  execution: later(text<AttemptId>()),
   /** The wait of a job for its other parents. */
   isJoin: later(flag),
 });

@@ -3,11 +3,11 @@ import type { Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { isEarlierWork, purposeOf } from '../runs/launch/purposes.ts';
+import { findOutdatedReason } from '../runs/not-done/latest-only.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
 import { isOpenRun } from '../runs/planned/planned-record.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../runs/records.ts';
-import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import { findDelivery } from './deliveries.ts';
 import type { Delivery } from './records.ts';
 
@@ -17,7 +17,7 @@ type Reads = Pick<TableReader, 'get' | 'scan'>;
 export type Repetition =
   | { readonly type: 'duplicate'; readonly why: string }
   /** Its work never started, and is still needed. */
-  | { readonly type: 'second_chance'; readonly listed: UnrepeatedRun };
+  | { readonly type: 'second_chance'; readonly listed: NotDoneRun };
 
 const alreadyStarted = 'the same delivery has already started a run';
 
@@ -44,13 +44,13 @@ export function judgeRepetition(reads: Reads, job: JobRecord, { state, work, run
     case 'settled':
       return duplicate(runStamp === 0n ? 'the same delivery is no longer needed' : alreadyStarted);
     case 'not_done':
-      return judgeListed(reads, job, findUnrepeated(reads, job, work));
+      return judgeListed(reads, job, findNotDone(reads, job, work));
     default:
       return assertNever(state);
   }
 }
 
-function judgeListed(reads: Reads, job: JobRecord, listed: UnrepeatedRun | undefined): Repetition {
+function judgeListed(reads: Reads, job: JobRecord, listed: NotDoneRun | undefined): Repetition {
   const advice = job.latestOnly === null ? '; to run earlier deliveries anyway, set latest_only: false in the job' : '';
   const isOutdated = listed !== undefined && findOutdatedReason(job, listed) !== null;
   // A run that has begun may have done a part of its work, so only a person can decide to repeat it.

@@ -1,7 +1,7 @@
 import {
+  attemptIdOf,
   compareInstants,
   EPOCH_INSTANT,
-  executionId,
   type Instant,
   type JobName,
   type LogIndex,
@@ -38,23 +38,23 @@ import { keepRunsForUndo, restoreKeptRuns } from '../runs/history/runs-for-undo.
 import { hasSameTiming, rememberJobOfRuns } from '../runs/launch/ephemeral-jobs.ts';
 import { isExclusive } from '../runs/launch/launch-rules.ts';
 import { forgetRunKeys } from '../runs/launch/run-keys.ts';
+import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/not-done/deleted-work.ts';
+import { NEVER_MS } from '../runs/not-done/expiry.ts';
+import { adoptUndonePlans, forgetNotDone, recountNotDone } from '../runs/not-done/not-done-ledger.ts';
+import { deriveFromPastRuns } from '../runs/not-done/past-runs.ts';
+import { settleWorkBeforeSuccess } from '../runs/not-done/settle-work.ts';
+import { beforeTime } from '../runs/not-done/undone-plans.ts';
 import { unlistPlansInSteps } from '../runs/planned/plan-holds.ts';
 import { parkPlans, unparkPlans } from '../runs/planned/plans-of-job.ts';
-import type { ExecutionRecord, StopReason } from '../runs/records.ts';
+import type { AttemptRecord, StopReason } from '../runs/records.ts';
 import { failureOfStatus, withNewRow } from '../runs/results/job-health.ts';
 import { lastAttempts } from '../runs/results/run-results.ts';
 import { hasExpired } from '../runs/timing/period.ts';
-import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/deleted-work.ts';
-import { NEVER_MS } from '../runs/unrepeated/expiry.ts';
-import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
-import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
-import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
-import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
 import { anchorAfterEdit } from '../schedules/anchors.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
 import { noteEnabled } from './applied-jobs.ts';
-import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';
+import type { DeleteAttempts, SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
 import { isInstanceName } from './instances/names.ts';
@@ -69,10 +69,10 @@ import { derivedProgress } from './records.ts';
 const countersOf = (stored: Progress | undefined) => ({
   openRuns: stored?.openRuns ?? 0,
   runsWaiting: stored?.runsWaiting ?? 0,
-  executionsWaiting: stored?.executionsWaiting ?? 0,
-  executionsWaitingForNode: stored?.executionsWaitingForNode ?? 0,
-  executionsWaitingForPool: stored?.executionsWaitingForPool ?? 0,
-  executionsRunning: stored?.executionsRunning ?? 0,
+  attemptsWaiting: stored?.attemptsWaiting ?? 0,
+  attemptsWaitingForNode: stored?.attemptsWaitingForNode ?? 0,
+  attemptsWaitingForPool: stored?.attemptsWaitingForPool ?? 0,
+  attemptsRunning: stored?.attemptsRunning ?? 0,
   notesKept: stored?.notesKept ?? 0,
   highWaterMs: stored?.highWaterMs ?? wallMs(0),
   recordedAhead: stored?.recordedAhead ?? [],
@@ -80,7 +80,7 @@ const countersOf = (stored: Progress | undefined) => ({
   latestOtherRun: stored?.latestOtherRun ?? derivedProgress.latestOtherRun,
   oldestOpenRun: stored?.oldestOpenRun ?? derivedProgress.oldestOpenRun,
   lastDone: stored?.lastDone ?? null,
-  unrepeated: stored?.unrepeated ?? null,
+  notDone: stored?.notDone ?? null,
   heldDeliveries: stored?.heldDeliveries ?? 0,
   replacedInRow: stored?.replacedInRow ?? 0,
   returnedMs: stored?.returnedMs ?? derivedProgress.returnedMs,
@@ -88,7 +88,7 @@ const countersOf = (stored: Progress | undefined) => ({
 
 const recounted = (ledger: Ledger, job: JobRecord): JobRecord => ({
   ...recountJob(ledger, job),
-  unrepeated: recountUnrepeated(ledger, job),
+  notDone: recountNotDone(ledger, job),
   heldDeliveries: recountDeliveries(ledger, job.name),
 });
 
@@ -154,7 +154,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   // Failures from before the limit was set must not pause the job at once.
   const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
   const computed = Object.assign(countersOf(stored), merged, timingFields(ledger, command, index, stored), {
-    executionsKept: keptOf(ledger, submitted, stored),
+    attemptsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
     failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
     parentEnds: keepsParents ? stored.parentEnds : [],
@@ -171,7 +171,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   });
   if (stored === undefined && command.jobId !== undefined) Object.assign(computed, withoutGrace(command));
   const job = jobRecordOf(submitted, computed, computed);
-  // If a deleted job had the same name, its executions may still be running. They are then counted again.
+  // If a deleted job had the same name, its attempts may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   const how = stored === undefined ? 'created' : 'updated';
   putAndNotify(
@@ -231,14 +231,12 @@ function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | nul
 }
 
 /**
- * If `retention.count` was lowered, deletes surplus executions, up to the limit for one command. Returns the number of
- * executions that remain.
+ * If `retention.count` was lowered, deletes surplus attempts, up to the limit for one command. Returns the number of
+ * attempts that remain.
  */
 function keptOf(ledger: Ledger, { retention }: SubmittedJob, stored: JobRecord | undefined): number {
   if (stored === undefined) return 0;
-  return (
-    stored.executionsKept - dropSurplus(ledger, retention === stored.retention ? stored : { ...stored, retention })
-  );
+  return stored.attemptsKept - dropSurplus(ledger, retention === stored.retention ? stored : { ...stored, retention });
 }
 
 /** Checks the job's parents. Returns an error, or null if they are valid. */
@@ -363,29 +361,29 @@ function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
   ledger.putJob({ ...parent, dependentJobs: children.length > 0 ? children : null });
 }
 
-/** Requests that a running execution is stopped. If this was already requested, the first reason is retained. */
-export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
+/** Requests that a running attempt is stopped. If this was already requested, the first reason is retained. */
+export function requestStop(ledger: Ledger, record: AttemptRecord, reason: StopReason, out: Change[]): void {
   // If the node is away, only a user's request releases the slot.
   const releasesSlot = record.keepsSlot === true && record.stop === 'replaced' && reason === 'request';
   if (record.stop !== null && !releasesSlot) return;
   const stopped = { ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) };
-  if (record.state.type !== 'awaited') ledger.runs.putExecution(stopped);
+  if (record.state.type !== 'awaited') ledger.runs.putAttempt(stopped);
   else awaitResult(ledger, stopped, record.state.untilMs);
   const { job, stamp, node, runStamp } = record;
-  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason });
+  out.push({ type: 'attemptStopping', id: attemptIdOf(stamp, node), job, runStamp, reason });
 }
 
-/** Who has requested to stop an execution. */
-export const stopRequester = (ledger: Ledger): Pick<ExecutionRecord, 'stoppedBy'> =>
+/** Who has requested to stop an attempt. */
+export const stopRequester = (ledger: Ledger): Pick<AttemptRecord, 'stoppedBy'> =>
   ledger.requester === '' ? {} : { stoppedBy: ledger.requester };
 
 /**
- * What happens to running executions when their job is deleted. `kept`: they continue, and remain listed until they
+ * What happens to running attempts when their job is deleted. `kept`: they continue, and remain listed until they
  * finish. `stopped`: they are stopped. `forgotten`: they continue, but are no longer tracked.
  */
 type RunningRule = 'kept' | 'stopped' | 'forgotten';
 
-/** Deletes a job and all its records, except for running executions that are still tracked, and for what an undo needs. */
+/** Deletes a job and all its records, except for running attempts that are still tracked, and for what an undo needs. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRule, out: Change[]): CommandResult {
   const job = ledger.job(name);
@@ -399,22 +397,22 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   keepWorkOfDeleted(ledger, job);
   const areRunsKept = keepRunsForUndo(ledger, job);
   const kept = new Map<Stamp, number>();
-  const executions = ledger.runs.executions(name);
-  for (const runStamp of new Set(executions.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
+  const attempts = ledger.runs.executions(name);
+  for (const runStamp of new Set(attempts.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
     const run = ledger.runs.get({ job: name, runStamp });
     if (run === undefined) continue;
-    keepLost(ledger, run, lastAttempts(ledger.runs.executionsOf(run)));
+    keepLost(ledger, run, lastAttempts(ledger.runs.attemptsOfRun(run)));
   }
-  for (const execution of executions) {
-    const isRunning = execution.state.result === 'running';
+  for (const attempt of attempts) {
+    const isRunning = attempt.state.result === 'running';
     if (isRunning && running !== 'forgotten') {
-      kept.set(execution.runStamp, (kept.get(execution.runStamp) ?? 0) + 1);
-      if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
+      kept.set(attempt.runStamp, (kept.get(attempt.runStamp) ?? 0) + 1);
+      if (running === 'stopped') requestStop(ledger, attempt, 'request', out);
       continue;
     }
-    if (areRunsKept && !isRunning) ledger.runs.deleteWithoutOutput(execution);
-    else ledger.runs.deleteExecution(execution);
-    if (isRunning) out.push({ type: 'executionDropped', id: executionId(execution.stamp, execution.node), job: name });
+    if (areRunsKept && !isRunning) ledger.runs.deleteWithoutOutput(attempt);
+    else ledger.runs.deleteAttempt(attempt);
+    if (isRunning) out.push({ type: 'attemptDropped', id: attemptIdOf(attempt.stamp, attempt.node), job: name });
   }
   const work = ledger.workOf(name);
   for (const run of ledger.runs.openRuns(name)) {
@@ -433,11 +431,11 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
   if (!areRunsKept) forgetSteps(ledger, ledger.idOf(name));
-  forgetUnrepeated(ledger, name, 'limited');
+  forgetNotDone(ledger, name, 'limited');
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
-  if (job.executionsRunning > 0 || ledger.runs.days.has(name)) ledger.runs.days.jobDeleted(name, ledger.lastStampNs);
+  if (job.attemptsRunning > 0 || ledger.runs.days.has(name)) ledger.runs.days.jobDeleted(name, ledger.lastStampNs);
   ledger.deleteJob(name);
   out.push({ type: 'jobDeleted', name });
   return { type: 'job', job };
@@ -484,12 +482,12 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
 }
 
 /**
- * Deletes a job's history and counters. Running executions are hidden but still tracked, because `forbid` depends on
+ * Deletes a job's history and counters. Running attempts are hidden but still tracked, because `forbid` depends on
  * them.
  */
-export function applyDeleteExecutions(
+export function applyDeleteAttempts(
   ledger: Ledger,
-  { name, instances, isContinued, problems }: DeleteExecutions,
+  { name, instances, isContinued, problems }: DeleteAttempts,
 ): CommandResult {
   const isPerNode = ledger.job(name)?.perNode === true;
   for (const instance of instances ?? (isPerNode ? instanceNames(ledger.reads, name) : []))
@@ -502,23 +500,23 @@ export function applyDeleteExecutions(
 }
 
 function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
-  const undone = ledger.job(name)?.unrepeated;
+  const undone = ledger.job(name)?.notDone;
   if (undone != null) recordDecision(ledger, name, 'dismissed', { forMs: undone.latestMs });
   const lists = unlistPlansInSteps(ledger, name, beforeTime(NEVER_MS), null);
-  forgetUnrepeated(ledger, name, lists);
+  forgetNotDone(ledger, name, lists);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, ledger.idOf(child.name));
-  const executions = ledger.runs.executions(name);
-  const running = executions.filter(({ state }) => state.result === 'running');
+  const attempts = ledger.runs.executions(name);
+  const running = attempts.filter(({ state }) => state.result === 'running');
   // A late success still decides when its surplus retry ends.
   const undecided = new Set(running.flatMap(({ isSurplus, runStamp }) => (isSurplus === true ? runStamp : [])));
   let kept = 0;
-  for (const execution of executions) {
+  for (const attempt of attempts) {
     const isNeeded =
-      execution.state.result === 'running' || (undecided.has(execution.runStamp) && !isUpgradingFrom013(ledger));
-    if (isNeeded) ledger.runs.putExecution({ ...execution, wiped: true });
-    else ledger.runs.deleteExecution(execution);
+      attempt.state.result === 'running' || (undecided.has(attempt.runStamp) && !isUpgradingFrom013(ledger));
+    if (isNeeded) ledger.runs.putAttempt({ ...attempt, wiped: true });
+    else ledger.runs.deleteAttempt(attempt);
     kept += Number(isNeeded);
   }
   ledger.runs.deleteAbsences(name);
@@ -531,8 +529,8 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
     errorCount: 0,
     lastSuccess: null,
     lastError: null,
-    executionsKept: kept,
-    executionsRunning: running.length,
+    attemptsKept: kept,
+    attemptsRunning: running.length,
     notesKept: 0,
   };
   ledger.putJob(job);

@@ -10,7 +10,7 @@ import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { forgetLost } from '../runs/history/deleted-runs.ts';
 import { moveRunKeys } from '../runs/launch/run-keys.ts';
 import { renamePlans } from '../runs/planned/plans-of-job.ts';
-import type { ExecutionRecord, ParentEnd } from '../runs/records.ts';
+import type { AttemptRecord, ParentEnd } from '../runs/records.ts';
 import { putAndNotify } from './apply-job.ts';
 import { storeFormerName } from './former-names.ts';
 import type { JobRecord } from './records.ts';
@@ -20,7 +20,7 @@ type RenameJob = Static<typeof renameJobFields>;
 
 /**
  * Renames a job. All its records move to the new name, and other jobs, pauses and permissions that name the job are
- * updated. Only outputs stay where they are (see `ExecutionRecord.startedAs`), because they can be large.
+ * updated. Only outputs stay where they are (see `AttemptRecord.startedAs`), because they can be large.
  */
 export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, out: Change[]): CommandResult {
   const job = ledger.job(name);
@@ -87,12 +87,12 @@ class Renaming {
   moveRecords(): void {
     const { overlay, pauses, reruns } = this.#ledger;
     const [from, to] = [this.#from, this.#to];
-    // An earlier job with the new name may have left outcomes, and lost executions whose nodes still report a success.
+    // An earlier job with the new name may have left outcomes, and lost attempts whose nodes still report a success.
     this.#ledger.runs.history.forget(to);
     forgetLost(this.#ledger, to);
     renamePlans(this.#ledger, overlay.table('jobIds').get(from) ?? '', to);
     this.#updateRuns(from);
-    const moved = (attempt: ExecutionRecord): ExecutionRecord => ({
+    const moved = (attempt: AttemptRecord): AttemptRecord => ({
       ...attempt,
       job: to,
       startedAs: attempt.startedAs ?? from,
@@ -103,7 +103,7 @@ class Renaming {
     this.#ledger.partsByNode.forget();
     this.#move(overlay.table('history'));
     this.#move(overlay.table('jobDays'));
-    this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));
+    this.#move(overlay.table('notDone'), (run) => ({ ...run, job: to }));
     this.#move(overlay.table('cycles'));
     this.#move(overlay.table('nodeRows'));
     this.#move(overlay.table('idleRows'));
@@ -150,10 +150,10 @@ class Renaming {
   updateDescendant({ name }: JobRecord, out: Change[]): void {
     const { overlay, pauses } = this.#ledger;
     this.#updateRuns(name);
-    const unrepeated = overlay.table('unrepeated');
-    unrepeated.visit(`${name}\0`, (key, run) => {
+    const notDone = overlay.table('notDone');
+    notDone.visit(`${name}\0`, (key, run) => {
       const { follows, blockedBy } = run;
-      unrepeated.put(key, {
+      notDone.put(key, {
         ...run,
         ...(follows && { follows: this.#runs(follows) }),
         ...(blockedBy && { blockedBy: this.#runs(blockedBy) }),

@@ -49,7 +49,7 @@ export function findEncodedDefinition(cursor: PlainCursor): Uint8Array {
 
 export const deleteJobFields = record({
   name: job,
-  /** Whether running executions are stopped, or continue and remain listed. If undefined, they are no longer tracked. */
+  /** Whether running attempts are stopped, or continue and remain listed. If undefined, they are no longer tracked. */
   running: later(oneOf('kept', 'stopped')),
   /** Set by `apply --prune`. */
   isPruned: later(flag),
@@ -58,7 +58,7 @@ export const deleteJobFields = record({
 });
 export type DeleteJob = Static<typeof deleteJobFields>;
 
-export const deleteExecutionsFields = record({
+export const deleteAttemptsFields = record({
   name: job,
   /** The instances of this step. Undefined for all. */
   instances: later(listOf(job)),
@@ -67,7 +67,7 @@ export const deleteExecutionsFields = record({
   /** The problems from which this step removes the job's outputs. If it is undefined, the first step does so for all. */
   problems: later(problemRange),
 });
-export type DeleteExecutions = Static<typeof deleteExecutionsFields>;
+export type DeleteAttempts = Static<typeof deleteAttemptsFields>;
 
 export const setDisabledFields = record({ nowMs: wallMs, name: job, disabled: flag, next, replaces });
 export type SetDisabled = Static<typeof setDisabledFields>;

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
+import type { ResultDetails } from '../runs/attempts/attempt-result.ts';
 import type { WayOfEnding } from '../runs/attempts/endings.ts';
-import type { ResultDetails } from '../runs/attempts/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/attempts/outside-progress.ts';
 import type { ParentRun } from '../runs/chains/records.ts';
 import type { Cause } from '../runs/records.ts';
@@ -14,7 +14,7 @@ export interface Signing {
 }
 
 /** A request to an executor to run one attempt of a job on this node. */
-export interface ExecutionRequest {
+export interface AttemptRequest {
   /**
    * Execution id in Dkron's format. It is also set as `CARILLON_EXECUTION_ID` in the environment, which is used to find
    * descendants of the process.
@@ -44,7 +44,7 @@ export interface ExecutionRequest {
    * Results of the runs that triggered this one. Programs get them as environment variables (`createParentVariables`).
    */
   readonly parents?: readonly ParentRun[];
-  /** Only for executions that run outside of the nodes. Undefined if this is the first start. */
+  /** Only for attempts that run outside of the nodes. Undefined if this is the first start. */
   readonly earlierStart?: EarlierStart;
   readonly signing?: Signing | undefined;
   /** The body of the webhook that has started the run. Only for the `shell` executor. */
@@ -54,7 +54,7 @@ export interface ExecutionRequest {
 }
 
 /** What an executor returns. The node adds the details about the output (`outputTimes` and `droppedLines`). */
-export interface ExecutionResult extends ResultDetails {
+export interface ExecutorResult extends ResultDetails {
   readonly success: boolean;
   /** Dkron's error message, without a newline. Empty if successful. It is stored as the first line of the output. */
   readonly error: string;
@@ -66,7 +66,7 @@ export interface ExecutionResult extends ResultDetails {
   /** Number of earlier output bytes that were dropped. */
   readonly droppedBytes: number;
   /**
-   * Whether a retry must be avoided, because the remote service had already done the work when the execution failed.
+   * Whether a retry must be avoided, because the remote service had already done the work when the attempt failed.
    */
   readonly isFinal?: boolean;
   /** Only if the job's program has exited by itself. */
@@ -82,22 +82,22 @@ export interface ExecutionResult extends ResultDetails {
 }
 
 /**
- * Callbacks of an execution. `ended` is called exactly once, after the last `output`. Neither is called before `start`
+ * Callbacks of an attempt. `ended` is called exactly once, after the last `output`. Neither is called before `start`
  * has returned.
  */
-export interface ExecutionEvents {
+export interface AttemptEvents {
   /**
    * Only for the `shell` executor. Called with null when the process has been created. If the process is still running
    * shortly after, called again with its identity. The journal stores the identity, so that a restarted node can find
    * and kill the process tree.
    */
   started?(process: ProcessIdentity | null): void;
-  /** For executions that run outside of the nodes, and calls that wait for a connection. Called with each change. */
+  /** For attempts that run outside of the nodes, and calls that wait for a connection. Called with each change. */
   progress?(progress: OutsideProgress): void;
   /** Called before the first output, with the passwords that only the executor knows, such as those in `env_file`. */
   foundPasswords?(passwords: readonly string[]): void;
   output(chunk: Uint8Array): void;
-  ended(result: ExecutionResult): void;
+  ended(result: ExecutorResult): void;
 }
 
 /**
@@ -111,7 +111,7 @@ export interface ProcessIdentity {
   readonly bootId: string;
 }
 
-export interface ExecutionHandle {
+export interface AttemptHandle {
   /**
    * Sends SIGTERM to the whole process tree, and SIGKILL after `graceMs`. If `stop` is called again, the earlier
    * deadline applies. `ended` is called as usual.
@@ -121,7 +121,7 @@ export interface ExecutionHandle {
    * Returns the output so far: its last `outputLimitBytes` bytes and the number of earlier bytes. Undefined if the
    * executor doesn't support live output.
    */
-  written?(): Pick<ExecutionResult, 'output' | 'droppedBytes'>;
+  written?(): Pick<ExecutorResult, 'output' | 'droppedBytes'>;
 }
 
 /**
@@ -131,20 +131,20 @@ export interface ExecutionHandle {
 export interface Executor {
   /** Passwords that all its jobs get from the node, and that are masked in their outputs. */
   readonly passwords?: readonly string[];
-  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle;
+  start(request: AttemptRequest, events: AttemptEvents): AttemptHandle;
   /**
-   * Only for executors that start processes. Kills the remaining processes of an execution that was started before the
+   * Only for executors that start processes. Kills the remaining processes of an attempt that was started before the
    * node was restarted. `done` is called when all descendants are gone.
    */
   killOrphan?(executionId: string, process: ProcessIdentity | null, done: () => void): void;
   /**
-   * Only for executors whose executions run outside of the node. Stops watching an execution, but lets it continue.
+   * Only for executors whose attempts run outside of the node. Stops watching an attempt, but lets it continue.
    * `ended` is not called.
    */
   release?(executionId: string): void;
-  /** Only for these executors, too. The result of the execution is committed, so its traces can be removed. */
+  /** Only for these executors, too. The result of the attempt is committed, so its traces can be removed. */
   settled?(executionId: string): void;
-  /** Kills running executions and releases all resources. */
+  /** Kills running attempts and releases all resources. */
   close(done: () => void): void;
 }
 

@@ -4,8 +4,8 @@ import { forgetDeliveries } from '../inbound/deliveries.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { forgetRunsOfJob } from '../runs/history/runs-for-undo.ts';
+import { jobIdIn, takePieces } from '../runs/not-done/deleted-work.ts';
 import { erasePlans } from '../runs/planned/plans-of-job.ts';
-import { jobIdIn, takePieces } from '../runs/unrepeated/deleted-work.ts';
 import { jobLimits } from './limits.ts';
 
 /* When a deletion can no longer be undone, what was kept for the undo is deleted. A job with many instances takes several commands. */

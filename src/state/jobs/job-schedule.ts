@@ -2,7 +2,7 @@ import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import { catchupOf } from '../inbound/grace.ts';
 import type { JobSchedule } from '../machine/changes.ts';
 import { neededTags } from '../nodes/targets.ts';
-import { hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
+import { hasSurplusAttempts, retentionAgeMs } from '../runs/history/retention.ts';
 import { placementOf } from '../runs/launch/launch-rules.ts';
 import { isFromCrontab } from '../schedules/catchup.ts';
 import type { JobDefinition, JobRecord } from './records.ts';
@@ -27,7 +27,7 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     highWaterMs: job.highWaterMs,
     recordedAhead: job.recordedAhead,
     retentionAgeMs: retentionAgeMs(job),
-    hasSurplus: hasSurplusExecutions(job),
+    hasSurplus: hasSurplusAttempts(job),
     active: isActive(job) && job.quarantine === null && job.perNode !== true,
     ...placementOf(job),
     ...(isFromCrontab(job) && { isFromCrontab: true }),

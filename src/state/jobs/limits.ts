@@ -7,7 +7,7 @@ export const jobLimits = {
   checkedSetBytes: 8 << 20,
   /** Maximum length of a job name, in bytes. Names are part of LMDB keys, which are limited to 1,978 bytes. */
   jobNameBytes: 512,
-  /** Largest `retention.count` of a job. Listing the executions of a job reads all of them. */
+  /** Largest `retention.count` of a job. Listing the attempts of a job reads all of them. */
   maxRetentionCount: 10_000,
   /** Maximum number of entries in a job's `notify.to`. */
   recipientsPerJob: 20,

@@ -32,8 +32,8 @@ export interface ListedJob extends Pick<JobRecord, ListedField> {
   readonly isBlocked: boolean;
   /** The result of `failureWaysOf`. A disabled job needs nobody, so it counts as `direct`. */
   readonly failureWays: number;
-  /** When the first of its unrepeated runs may expire. 0 if it has none. */
-  readonly unrepeatedUntilMs: number;
+  /** When the first of its runs that are not done may expire. 0 if it has none. */
+  readonly notDoneUntilMs: number;
 }
 
 type DayRules = Pick<JobRecord, 'clockChange' | 'calendars' | 'hours' | 'latestOnly'>;

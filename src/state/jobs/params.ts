@@ -8,7 +8,7 @@ import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
 
 const limits = {
-  /** Maximum size of a run's parameters as JSON, in bytes. They are stored with each execution. */
+  /** Maximum size of a run's parameters as JSON, in bytes. They are stored with each attempt. */
   runInputBytes: 32 << 10,
 } as const;
 
@@ -99,7 +99,7 @@ export function unattendedError(declared: readonly JobParameter[]): string | nul
   return name === null ? null : describeMissingParameter(name);
 }
 
-/** Whether the parameters of a run are short enough to be stored with its executions. */
+/** Whether the parameters of a run are short enough to be stored with its attempts. */
 export const isWithinInputLimit = (input: RunInput): boolean =>
   Buffer.byteLength(JSON.stringify(input)) <= limits.runInputBytes;
 

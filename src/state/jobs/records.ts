@@ -17,8 +17,8 @@ import {
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
+import { notDoneSummary } from '../runs/not-done/records.ts';
 import { type endedStatuses, parentEnd } from '../runs/records.ts';
-import { unrepeatedSummary } from '../runs/unrepeated/records.ts';
 import { decision } from '../runs/verdict/records.ts';
 import { recordedRange } from '../schedules/time-range.ts';
 import { formerZones } from '../settings/former-zones.ts';
@@ -33,7 +33,7 @@ export interface CatchupPolicy {
   readonly cap: number;
 }
 
-/** When to retry a failed execution. Both durations are Go durations of at least 1 ms, as written by the user. */
+/** When to retry a failed attempt. Both durations are Go durations of at least 1 ms, as written by the user. */
 export interface RetryPolicy {
   /** Delay before the first retry. */
   readonly interval: string;
@@ -52,10 +52,10 @@ export type PlacementRule = (typeof placementRules)[number];
 export const priorities = ['high', 'normal', 'low'] as const;
 export type Priority = (typeof priorities)[number];
 
-/** How much of a job's history is stored. Running executions are never deleted. */
+/** How much of a job's history is stored. Running attempts are never deleted. */
 export interface RetentionPolicy {
   readonly count: number;
-  /** A Go duration, as written by the user. Null if executions are retained regardless of age. */
+  /** A Go duration, as written by the user. Null if attempts are retained regardless of age. */
   readonly age: string | null;
 }
 
@@ -151,21 +151,21 @@ export interface JobDefinition {
    * most 100.
    */
   readonly catchup: CatchupPolicy | null;
-  /** What to do if an execution's node fails. Null for the default, `record`. */
+  /** What to do if an attempt's node fails. Null for the default, `record`. */
   readonly onLost: 'record' | 'rerun' | null;
   /** With `queue`, the number of runs that may wait. Defaults to 1 if it is null. */
   readonly queueLimit: number | null;
-  /** Maximum number of concurrent executions of the job. Null for no limit. */
+  /** Maximum number of concurrent attempts of the job. Null for no limit. */
   readonly maxExecutions: number | null;
   /** When failed attempts are retried. Null for the same delays as in Dkron. */
   readonly retry: RetryPolicy | null;
-  /** How many executions are stored. By default (null), the latest `runLimits.executionsPerJob`. */
+  /** How many attempts are stored. By default (null), the latest `runLimits.attemptsPerJob`. */
   readonly retention: RetentionPolicy | null;
   /** Notifications about this job. Null if only `ownerEmail` or the settings of the cluster apply. */
   readonly notify: NotifyPolicy | null;
   /** How nodes are chosen. Null if they are chosen at random. */
   readonly placement: PlacementRule | null;
-  /** Jobs in a pool share a limit on concurrent executions. Null if the job has no pool. */
+  /** Jobs in a pool share a limit on concurrent attempts. Null if the job has no pool. */
   readonly pool: string | null;
   /** Null for the default rule of the cluster. */
   readonly clockChange: ClockChangeRule | null;
@@ -263,7 +263,7 @@ export const derivedProgress = {
   latestRun: noStamp,
   lastDone: null,
   failure: null,
-  unrepeated: null,
+  notDone: null,
   blocked: null,
   waitsFor: null,
   latestOtherRun: noStamp,
@@ -294,22 +294,22 @@ export const progressFields = {
   lastError: nullable(instant),
   /** Number of unfinished runs. With `concurrency: forbid`, a due job is skipped if there are any. */
   openRuns: amount(),
-  /** Number of stored executions. Counted here so that retention doesn't have to scan them. */
-  executionsKept: amount(),
-  /** Number of running executions. Retention never deletes these. */
-  executionsRunning: amount(),
+  /** Number of stored attempts. Counted here so that retention doesn't have to scan them. */
+  attemptsKept: amount(),
+  /** Number of running attempts. Retention never deletes these. */
+  attemptsRunning: amount(),
   notesKept: amount(),
   /** Number of failed runs since the job last worked, or since a user resumed it. */
   failuresInRow: amount(),
   /** Number of unfinished runs that wait for other runs to finish (`queue` and `replace`). */
   runsWaiting: amount(),
   /**
-   * Number of executions that wait for the job's `maxExecutions`, for capacity of their node, and for capacity of their
+   * Number of attempts that wait for the job's `maxExecutions`, for capacity of their node, and for capacity of their
    * pool.
    */
-  executionsWaiting: amount(),
-  executionsWaitingForNode: amount(),
-  executionsWaitingForPool: amount(),
+  attemptsWaiting: amount(),
+  attemptsWaitingForNode: amount(),
+  attemptsWaitingForPool: amount(),
   /**
    * Ranges of due times after `highWaterMs` that were already launched or skipped while the clock was ahead. They are
    * in chronological order. There are almost always none.
@@ -356,7 +356,7 @@ export const progressFields = {
     null,
   ),
   /** Null if all work was done. */
-  unrepeated: later(unrepeatedSummary, null),
+  notDone: later(notDoneSummary, null),
   /** Set if the job couldn't start in its latest cycle. `parents`: the positions of those that have not succeeded. */
   blocked: later(record({ forMs: amount<WallMs>(), parents: listOf(count()) }), null),
   /**

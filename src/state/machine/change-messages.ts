@@ -38,7 +38,7 @@ const internalChanges = [
   'timezoneSet',
   'rolledBack',
   'duePassed',
-  'executionDetached',
+  'attemptDetached',
   'workSetAside',
 ] as const;
 type ObservedChange = Exclude<Change, { type: (typeof internalChanges)[number] }>;
@@ -94,11 +94,11 @@ function encode(change: ObservedChange) {
       const { job, runStamp, attempt, reason, dueAtMs, waits } = change.work;
       return [change.type, job, digits(runStamp), attempt, reason, dueAtMs, waits?.for ?? null] as const;
     }
-    case 'executionOpened': {
+    case 'attemptOpened': {
       const { id, job, runStamp, node, attempt, cause, scheduledAtMs } = change.start;
       return [change.type, job, id, digits(runStamp), node, attempt, cause, scheduledAtMs] as const;
     }
-    case 'executionEnded': {
+    case 'attemptEnded': {
       const { type, job, id, runStamp, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes } = change;
       return [
         type,
@@ -113,11 +113,11 @@ function encode(change: ObservedChange) {
         outputBytes,
       ] as const;
     }
-    case 'executionStopping':
+    case 'attemptStopping':
       return [change.type, change.job, change.id, digits(change.runStamp), change.reason] as const;
-    case 'executionWaiting':
+    case 'attemptWaiting':
       return [change.type, change.job, change.id, digits(change.runStamp), change.reason] as const;
-    case 'executionDropped':
+    case 'attemptDropped':
       return [change.type, change.job, change.id] as const;
     case 'launchBegan':
       return [

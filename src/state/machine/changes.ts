@@ -1,7 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import {
+  type AttemptId,
   type Epoch,
-  type ExecutionId,
   type JobName,
   type NodeName,
   type Stamp,
@@ -34,14 +34,14 @@ import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { JobEvent } from '../problems/job-events.ts';
-import type { Measurements } from '../runs/attempts/execution-result.ts';
+import type { Measurements } from '../runs/attempts/attempt-result.ts';
 import type { EarlierStart } from '../runs/attempts/outside-progress.ts';
 import { parentRun } from '../runs/chains/records.ts';
 import {
+  type AttemptRecord,
+  type AttemptStateName,
   type Cause,
   causes,
-  type ExecutionRecord,
-  type ExecutionState,
   type RunNote,
   type RunResult,
   type StopReason,
@@ -89,9 +89,9 @@ export type JobSchedule = Pick<
   | 'recordedAhead'
 > &
   PlacementWish & {
-    /** How long finished executions are stored, in ms. Null if they are stored regardless of their age. */
+    /** How long finished attempts are stored, in ms. Null if they are stored regardless of their age. */
     readonly retentionAgeMs: number | null;
-    /** Whether more executions are stored than the job's `retention` allows. */
+    /** Whether more attempts are stored than the job's `retention` allows. */
     readonly hasSurplus: boolean;
     readonly isFromCrontab?: true;
     /** Whether only the newest of several late due times starts. */
@@ -123,11 +123,11 @@ const startSecrets = record({
 export type StartSecrets = Static<typeof startSecrets>;
 
 /**
- * The data with which the dispatcher starts an execution and evaluates its result. It reflects the job's settings at
- * the time when the execution was assigned to its node.
+ * The data with which the dispatcher starts an attempt and evaluates its result. It reflects the job's settings at
+ * the time when the attempt was assigned to its node.
  */
 export const startFields = record({
-  id: text<ExecutionId>(),
+  id: text<AttemptId>(),
   job: text<JobName>(),
   stamp: long<Stamp>(),
   node: text<NodeName>(),
@@ -144,11 +144,11 @@ export const startFields = record({
   /** Delays between attempts. Null if the same delays as in Dkron apply. */
   retry: nullable(retryPauses),
   /**
-   * Whether the job's executions must not overlap. If so, the node stops the execution when it loses contact with the
+   * Whether the job's attempts must not overlap. If so, the node stops the attempt when it loses contact with the
    * leader (guarantee P3).
    */
   exclusive: flag,
-  /** The reason why the execution has to be stopped, or null if it can continue. */
+  /** The reason why the attempt has to be stopped, or null if it can continue. */
   stop: nullable(stopReason),
   /** Values of the job's `params`. Undefined if the job has none. */
   params: optional(stringMap),
@@ -159,25 +159,25 @@ export const startFields = record({
   /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
   parents: optional(listOf(parentRun)),
   /**
-   * True if the job's `max_executions` or the size of its pool limits the number of concurrent executions. Without
-   * contact to the leader, such an execution is stopped too, but others of the same job may run at the same time.
+   * True if the job's `max_executions` or the size of its pool limits the number of concurrent attempts. Without
+   * contact to the leader, such an attempt is stopped too, but others of the same job may run at the same time.
    */
   limited: optional(flag),
-  /** Only for executions that run outside of the nodes. The dispatcher adds it when it sends the start message. */
+  /** Only for attempts that run outside of the nodes. The dispatcher adds it when it sends the start message. */
   earlierStart: optional(oneOf<EarlierStart>('certain', 'possible')),
   /**
    * The variables and dates in the settings of the executor, with keys such as `var.region` and `run.date-1d`. The
    * dispatcher adds them when it sends the start message.
    */
   clusterValues: optional(stringMap),
-  /** See `Signing` and `ExecutionRequest`. The dispatcher adds these two when it sends the start message. */
+  /** See `Signing` and `AttemptRequest`. The dispatcher adds these two when it sends the start message. */
   signing: optional(record({ keys: listOf(bytes), resultUrl: optional(text()) })),
   webhookBody: optional(bytes),
   /** Undefined for a normal priority. */
   priority: optional(oneOf(...priorities)),
-  /** True if the execution continues without contact to the leader, despite `exclusive` and `limited`. */
+  /** True if the attempt continues without contact to the leader, despite `exclusive` and `limited`. */
   keepsSlot: optional(flag),
-  /** See `ExecutionRequest`. The dispatcher adds it when it sends the start message. */
+  /** See `AttemptRequest`. The dispatcher adds it when it sends the start message. */
   mayReturn: optional(flag),
   /** See `planKeyOf`. The dispatcher adds it when it sends the start message. */
   planKey: optional(text()),
@@ -188,8 +188,8 @@ export const startFields = record({
   jobSettings: optional(stringMap),
 });
 
-export interface ExecutionStart extends Static<typeof startFields> {
-  /** See `ExecutionRecord.startedAs`. It isn't sent, because the dispatcher replaces the name of the job with it. */
+export interface AttemptStart extends Static<typeof startFields> {
+  /** See `AttemptRecord.startedAs`. It isn't sent, because the dispatcher replaces the name of the job with it. */
   readonly startedAs?: JobName;
   /** See `RunInput.delivery`. It isn't sent either. */
   readonly delivery?: string;
@@ -203,11 +203,11 @@ export interface ExecutionStart extends Static<typeof startFields> {
   readonly savedByOperator?: true;
 }
 
-/** The end of an execution whose job was deleted while it was running. */
+/** The end of an attempt whose job was deleted while it was running. */
 export interface DroppedEnd {
-  readonly execution: ExecutionRecord;
+  readonly execution: AttemptRecord;
   readonly output: Uint8Array;
-  /** How the run ended. Null if it still has other executions. */
+  /** How the run ended. Null if it still has other attempts. */
   readonly result: RunResult | null;
 }
 
@@ -249,7 +249,7 @@ export type Change =
   | { readonly type: 'untaggedSet'; readonly untagged: UntaggedRule }
   /** The default time zone has changed, so jobs that don't specify a time zone have different due times. */
   | { readonly type: 'timezoneSet'; readonly timezone: string }
-  /** The node may not start new executions any more, or may do so again (`value` is null). */
+  /** The node may not start new attempts any more, or may do so again (`value` is null). */
   | { readonly type: 'cordonSet'; readonly node: NodeName; readonly value: Cordon | null }
   | { readonly type: 'allowListSet'; readonly node: NodeName }
   /** The registration or the session of an outbound agent has changed. */
@@ -259,34 +259,34 @@ export type Change =
   | { readonly type: 'bulkChangeBegan'; readonly id: string }
   /** A pause of schedules has begun or ended. */
   | { readonly type: 'pauseChanged'; readonly how: 'began' | 'ended'; readonly pause: SchedulePause }
-  /** The pool has free capacity, so executions that wait for the pool may be able to start. */
+  /** The pool has free capacity, so attempts that wait for the pool may be able to start. */
   | ({ readonly type: 'poolFreed' } & FreedPool)
   /**
-   * `isMoved`: the execution was already assigned to this node, but the node restarted before the execution began. The
-   * execution is now assigned to the node's new epoch.
+   * `isMoved`: the attempt was already assigned to this node, but the node restarted before the attempt began. The
+   * attempt is now assigned to the node's new epoch.
    */
   | {
-      readonly type: 'executionOpened';
-      readonly start: ExecutionStart;
+      readonly type: 'attemptOpened';
+      readonly start: AttemptStart;
       readonly isMoved?: true;
       readonly isReported?: true;
     }
   | {
-      readonly type: 'executionEnded';
-      readonly id: ExecutionId;
+      readonly type: 'attemptEnded';
+      readonly id: AttemptId;
       readonly job: JobName;
       readonly runStamp: Stamp;
-      readonly outcome: Exclude<ExecutionState, 'running'>;
-      /** Whether more executions are stored now than the job's `retention` allows. */
+      readonly outcome: Exclude<AttemptStateName, 'running'>;
+      /** Whether more attempts are stored now than the job's `retention` allows. */
       readonly hasSurplus: boolean;
-      /** Whether the job's `retention` deletes executions by age. */
+      /** Whether the job's `retention` deletes attempts by age. */
       readonly hasRetentionAge: boolean;
       readonly node: NodeName;
       readonly attempt: number;
       readonly startedAtNs: WallNs;
       readonly finishedAtNs: WallNs;
       readonly outputBytes: number;
-      /** Whether the execution will be retried. */
+      /** Whether the attempt will be retried. */
       readonly isRetried: boolean;
       /** Only set for the success with which a job has recovered. */
       readonly problem?: string;
@@ -303,33 +303,33 @@ export type Change =
       readonly isReported?: true;
     }
   /**
-   * The execution has to be stopped. The dispatcher resends the stop request to the node until the end of the execution
+   * The attempt has to be stopped. The dispatcher resends the stop request to the node until the end of the attempt
    * is committed.
    */
   | {
-      readonly type: 'executionStopping';
-      readonly id: ExecutionId;
+      readonly type: 'attemptStopping';
+      readonly id: AttemptId;
       readonly job: JobName;
       readonly runStamp: Stamp;
       readonly reason: StopReason;
     }
-  /** A running execution waits for something else than before. `reason` is empty if it no longer waits. */
+  /** A running attempt waits for something else than before. `reason` is empty if it no longer waits. */
   | {
-      readonly type: 'executionWaiting';
-      readonly id: ExecutionId;
+      readonly type: 'attemptWaiting';
+      readonly id: AttemptId;
       readonly job: JobName;
       readonly runStamp: Stamp;
       readonly reason: string;
     }
   /**
-   * The execution is no longer tracked, because its job was deleted. If its node reports a result later, the result is
+   * The attempt is no longer tracked, because its job was deleted. If its node reports a result later, the result is
    * acknowledged and discarded.
    */
   | {
-      readonly type: 'executionDropped';
-      readonly id: ExecutionId;
+      readonly type: 'attemptDropped';
+      readonly id: AttemptId;
       readonly job: JobName;
-      /** The end of the execution, if it was still tracked until then. It is no longer stored. */
+      /** The end of the attempt, if it was still tracked until then. It is no longer stored. */
       readonly end?: DroppedEnd;
       /** Set if its node has returned the call, which now waits again. */
       readonly isReturned?: true;
@@ -350,7 +350,7 @@ export type Change =
   /** A due time of a heartbeat is recorded, without a new run. */
   | { readonly type: 'duePassed'; readonly job: JobName }
   /** The node has done its part, but the attempt goes on until the application reports its result. */
-  | { readonly type: 'executionDetached'; readonly id: ExecutionId; readonly job: JobName }
+  | { readonly type: 'attemptDetached'; readonly id: AttemptId; readonly job: JobName }
   | {
       readonly type: 'launchEnded';
       readonly job: JobName;
@@ -360,10 +360,10 @@ export type Change =
       readonly status: JobStatus;
       /** The status of the job before this run. */
       readonly before: string;
-      /** How the run ended. Null if none of its executions was started. */
+      /** How the run ended. Null if none of its attempts was started. */
       readonly result: RunResult | null;
       /**
-       * Whether the run had already ended, and a node has now reported that an execution has succeeded that was recorded
+       * Whether the run had already ended, and a node has now reported that an attempt has succeeded that was recorded
        * as lost.
        */
       readonly isCorrection?: true;
@@ -374,8 +374,8 @@ export type Change =
       readonly hadNothingToDo?: true;
       /** Set if the job works again because of this run: the number of failed runs before it. */
       readonly endedFailures?: number;
-      /** The execution that has succeeded after all, if its job was deleted. It is no longer stored. */
-      readonly dropped?: ExecutionRecord;
+      /** The attempt that has succeeded after all, if its job was deleted. It is no longer stored. */
+      readonly dropped?: AttemptRecord;
       readonly isReported?: true;
     }
   | {
@@ -404,7 +404,7 @@ export const isWorkChange = (change: Change): boolean =>
   change.type === 'jobSet' ? change.how !== 'created' : !nonWorkChanges.has(change.type);
 
 const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
-  'executionWaiting',
+  'attemptWaiting',
   'launchBegan',
   'duePassed',
   'launchNoted',
@@ -420,8 +420,8 @@ const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
 
 const lateNs = BigInt(limits.lateNotificationThresholdMs) * 1_000_000n;
 
-/** Whether the execution is the first attempt of a scheduled run, and started so late that users can be notified. */
-export const isLateStart = ({ start }: Extract<Change, { type: 'executionOpened' }>): boolean =>
+/** Whether the attempt is the first attempt of a scheduled run, and started so late that users can be notified. */
+export const isLateStart = ({ start }: Extract<Change, { type: 'attemptOpened' }>): boolean =>
   start.cause === 'schedule' &&
   start.attempt === 1 &&
   start.node !== noNode &&
@@ -439,9 +439,9 @@ export const isRecovery = ({ endedFailures }: Extract<Change, { type: 'launchEnd
  */
 export function isTroubleChange(change: Change): boolean {
   switch (change.type) {
-    case 'executionEnded':
+    case 'attemptEnded':
       return change.outcome !== 'success' || change.isReported === true;
-    case 'executionOpened':
+    case 'attemptOpened':
       return change.isReported === true;
     case 'launchEnded':
       return (
@@ -450,7 +450,7 @@ export function isTroubleChange(change: Change): boolean {
         isRecovery(change) ||
         change.isReported === true
       );
-    case 'executionDropped':
+    case 'attemptDropped':
       return change.end !== undefined;
     case 'jobSet':
       return change.schedule.hasAlarm === true;
@@ -461,4 +461,4 @@ export function isTroubleChange(change: Change): boolean {
 
 /** Selects changes for subscribers that want to be notified of every start and end. */
 export const isRunChange = (change: Change): boolean =>
-  change.type === 'executionEnded' || change.type === 'executionOpened' || isTroubleChange(change);
+  change.type === 'attemptEnded' || change.type === 'attemptOpened' || isTroubleChange(change);

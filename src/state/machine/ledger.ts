@@ -35,10 +35,10 @@ import { hasSameParents } from '../runs/chains/after.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { RowLedger } from '../runs/node-rows/row-ledger.ts';
+import type { BackedUpWork } from '../runs/not-done/saved-records.ts';
 import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/storage/run-ledger.ts';
 import { NextTurns } from '../runs/turns/chain-reach.ts';
-import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import { utcZone, type Zone } from '../schedules/local-time.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
@@ -68,14 +68,14 @@ const isNatural = (count: number): boolean => Number.isSafeInteger(count) && cou
 /** Checks the job's counters. Returns the first problem, or null. Called several times for each run. */
 function brokenJobInvariant(job: JobRecord): string | null {
   if (!isNatural(job.openRuns)) return 'openLaunches is not a natural number';
-  const isCounted = isNatural(job.runsWaiting) && isNatural(job.executionsWaiting);
-  if (!isCounted || !isNatural(job.executionsWaitingForNode) || !isNatural(job.executionsWaitingForPool))
+  const isCounted = isNatural(job.runsWaiting) && isNatural(job.attemptsWaiting);
+  if (!isCounted || !isNatural(job.attemptsWaitingForNode) || !isNatural(job.attemptsWaitingForPool))
     return 'a count of what waits is not natural';
-  if (!isNatural(job.executionsKept)) return 'executionsKept is not a natural number';
-  if (!isNatural(job.executionsRunning)) return 'executionsRunning is not a natural number';
-  if (job.executionsRunning > job.executionsKept) return 'more executions run than are kept';
+  if (!isNatural(job.attemptsKept)) return 'attemptsKept is not a natural number';
+  if (!isNatural(job.attemptsRunning)) return 'attemptsRunning is not a natural number';
+  if (job.attemptsRunning > job.attemptsKept) return 'more executions run than are kept';
   if (!isNatural(job.heldDeliveries)) return 'a count of waiting deliveries is not natural';
-  if (job.unrepeated !== null && !listCounters.every((name) => isNatural(job.unrepeated?.[name] ?? 0)))
+  if (job.notDone !== null && !listCounters.every((name) => isNatural(job.notDone?.[name] ?? 0)))
     return 'a count of the work that is not done is not natural';
   if (!isNatural(job.notesKept)) return 'notesKept is not a natural number';
   if (!Number.isSafeInteger(job.highWaterMs)) return 'highWaterMs is not an integer';
@@ -87,7 +87,7 @@ function brokenJobInvariant(job: JobRecord): string | null {
 
 /** Recomputes the job's counters from the stored records. This repairs a quarantined job. */
 export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
-  const executions = ledger.runs.executions(job.name);
+  const attempts = ledger.runs.executions(job.name);
   let notesKept = 0;
   const waiting = { queue: 0, replace: 0, job: 0, pool: 0, node: 0, connection: 0 };
   ledger.runs.visitAbsences(job.name, () => {
@@ -103,11 +103,11 @@ export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
     openRuns: ledger.runs.openRuns(job.name).length,
     oldestOpenRun: stamp(0n),
     runsWaiting: waiting.queue + waiting.replace,
-    executionsWaiting: waiting.job,
-    executionsWaitingForNode: waiting.node + waiting.connection,
-    executionsWaitingForPool: waiting.pool,
-    executionsKept: executions.length,
-    executionsRunning: executions.filter(({ state }) => state.result === 'running').length,
+    attemptsWaiting: waiting.job,
+    attemptsWaitingForNode: waiting.node + waiting.connection,
+    attemptsWaitingForPool: waiting.pool,
+    attemptsKept: attempts.length,
+    attemptsRunning: attempts.filter(({ state }) => state.result === 'running').length,
     notesKept,
   };
 }
@@ -572,9 +572,9 @@ export class Ledger {
       (after !== null && causes.includes(after.for) ? 1 : 0) - (before !== null && causes.includes(before.for) ? 1 : 0);
     this.changeProgress(job, {
       runsWaiting: job.runsWaiting + by(['queue', 'replace']),
-      executionsWaiting: job.executionsWaiting + by(['job']),
-      executionsWaitingForNode: job.executionsWaitingForNode + by(['node', 'connection']),
-      executionsWaitingForPool: job.executionsWaitingForPool + by(['pool']),
+      attemptsWaiting: job.attemptsWaiting + by(['job']),
+      attemptsWaitingForNode: job.attemptsWaitingForNode + by(['node', 'connection']),
+      attemptsWaitingForPool: job.attemptsWaitingForPool + by(['pool']),
     });
   }
 }

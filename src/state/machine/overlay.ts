@@ -4,7 +4,7 @@ import { jobLimits } from '../jobs/limits.ts';
 import type { RecordOf, Single, SingleOf, Table } from './tables.ts';
 
 export const limits = {
-  /** Number of decoded records cached per table. The end of an execution needs the same records as its start. */
+  /** Number of decoded records cached per table. The end of an attempt needs the same records as its start. */
   keptRecords: 4_096,
 } as const;
 
@@ -208,7 +208,7 @@ export class OverlayTable<Value> {
   readonly #isKept: (value: Value) => boolean;
   /**
    * A batch may delete the first entries with a key prefix, for example if each new run of a job deletes the job's
-   * oldest execution. This maps each prefix to the last of these deleted entries, so that scans can start after it.
+   * oldest attempt. This maps each prefix to the last of these deleted entries, so that scans can start after it.
    * Skipping all deleted entries in every scan would take quadratic time.
    */
   readonly #deletedUpTo = new Map<string, string>();

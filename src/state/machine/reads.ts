@@ -1,10 +1,10 @@
-import { type ExecutionId, type JobName, type NodeName, type WallMs, wallNsOf } from '../../common/units.ts';
+import { type AttemptId, type JobName, type NodeName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { noNode } from '../inbound/records.ts';
 import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { TagTest } from '../nodes/job-places.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { ExecutionRecord, RunNote, RunRef } from '../runs/records.ts';
+import type { AttemptRecord, RunNote, RunRef } from '../runs/records.ts';
 import type { EndState } from '../runs/results/run-results.ts';
 import { releasedMsOf } from '../runs/timing/held-work.ts';
 import type { UntaggedRule } from '../settings/records.ts';
@@ -21,7 +21,7 @@ export type RunList = 'all' | 'open' | EndState | 'late' | RunNote['result'];
 /** An entry of such a list. */
 export interface RunEntry extends RunRef {
   /** Null in lists of runs. */
-  readonly execution: ExecutionId | null;
+  readonly execution: AttemptId | null;
   /** The time by which the list is sorted, in ns. */
   readonly at: bigint;
   /** Increases with the time, also between different lists. */
@@ -55,21 +55,20 @@ export interface RecentPage<Value> {
   readonly records: readonly Value[];
 }
 
-export const hasRun = (
-  job: Pick<JobRecord, 'successCount' | 'errorCount' | 'executionsRunning'> | undefined,
-): boolean => job !== undefined && job.successCount + job.errorCount + job.executionsRunning > 0;
+export const hasRun = (job: Pick<JobRecord, 'successCount' | 'errorCount' | 'attemptsRunning'> | undefined): boolean =>
+  job !== undefined && job.successCount + job.errorCount + job.attemptsRunning > 0;
 
 /** Delay between due time and start. Negative if the clock of the node is behind. 0 if Carillon didn't start the job. */
-export const latenessNs = (record: ExecutionRecord): bigint =>
+export const latenessNs = (record: AttemptRecord): bigint =>
   record.node === noNode ? 0n : record.startedAtNs - wallNsOf(releasedMsOf(record));
 
 const LATE_NS = BigInt(runLimits.lateStartThresholdMs) * 1_000_000n;
 
 /**
- * Whether this is the first attempt of a scheduled run and started late. Executions that are hidden, because the job's
+ * Whether this is the first attempt of a scheduled run and started late. Attempts that are hidden, because the job's
  * history was deleted, don't count.
  */
-export const isLateExecution = (record: ExecutionRecord): boolean =>
+export const isLateAttempt = (record: AttemptRecord): boolean =>
   !record.wiped && record.cause === 'schedule' && record.attempt === 1 && latenessNs(record) > LATE_NS;
 
 /** Describes where and when a backup is created. */
@@ -140,7 +139,7 @@ export interface JobQuery {
   readonly status: string | null;
   readonly disabled: boolean | null;
   /** If set, only jobs with runs that weren't repeated, and only blocked jobs. */
-  readonly hasUnrepeated?: boolean;
+  readonly hasNotDone?: boolean;
   /** These jobs also count as having such runs. */
   readonly withUndoneInstances?: readonly JobName[];
   readonly isBlocked?: boolean;

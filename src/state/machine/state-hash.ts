@@ -130,7 +130,7 @@ export function digestDecisions(digest: number, changes: readonly Change[]): num
     sum = mix(sum, scramble(Number(BigInt.asUintN(32, value)) ^ kind));
   };
   for (const change of changes) {
-    if (change.type === 'executionOpened') add(1 << 28, change.start.stamp);
+    if (change.type === 'attemptOpened') add(1 << 28, change.start.stamp);
     else if (change.type === 'workOpened') add(2 << 28, change.work.stamp);
     else if (change.type === 'launchNoted') add(3 << 28, BigInt(Math.trunc(change.note.toMs)));
     else if (change.type === 'launchEnded' && change.isCorrection !== true)

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../common/time-slices.ts';
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   type JobName,
   jobName,
   nodeOf,
@@ -32,8 +32,8 @@ import { countSleepers } from '../runs/planned/plan-counts.ts';
 import { nextRetries } from '../runs/planned/plan-lists.ts';
 import { isOpenRun, isPlanned, sleepingAttemptOf } from '../runs/planned/planned-record.ts';
 import {
+  type AttemptRecord,
   absentRuns,
-  type ExecutionRecord,
   keyOfRun,
   noteOf,
   outputKey,
@@ -50,7 +50,7 @@ import {
   attemptsOf,
   findAttempt,
   isEarlier,
-  visitExecutions,
+  visitAttemptsOfJob,
   visitSeparateAttempts,
 } from '../runs/storage/attempt-reads.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
@@ -70,7 +70,7 @@ import type { Visit } from './overlay.ts';
 import {
   type DeletedJob,
   type EntryQuery,
-  isLateExecution,
+  isLateAttempt,
   type JobChange,
   type RecentPage,
   type RecentQuery,
@@ -306,7 +306,7 @@ export class StateReader extends StoredTables {
   }
 
   /** Nodes, messages and links only know the job of an instance. The ID of the attempt shows which instance it is. */
-  execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
+  execution(job: JobName, id: AttemptId): AttemptRecord | undefined {
     const [at, node] = [stampOf(id), nodeOf(id)];
     const own = findAttempt(this, job, at, node);
     if (own !== undefined || this.get('perNodeJobs', job) === undefined) return own;
@@ -335,8 +335,8 @@ export class StateReader extends StoredTables {
   }
 
   /** Visits the attempts that `run` would return, in no particular order, without keeping thousands of them in memory. */
-  visitAttempts(run: Run, visit: (attempt: ExecutionRecord) => void): void {
-    const visitShown = (attempt: ExecutionRecord): boolean => {
+  visitAttempts(run: Run, visit: (attempt: AttemptRecord) => void): void {
+    const visitShown = (attempt: AttemptRecord): boolean => {
       if (!attempt.wiped) visit(attempt);
       return true;
     };
@@ -358,7 +358,7 @@ export class StateReader extends StoredTables {
 
   /** Returns the unfinished runs of a job, oldest first. */
   openRuns(job: JobName): readonly StoredRun[] {
-    // The running executions of a deleted job are still stored.
+    // The running attempts of a deleted job are still stored.
     const most = this.get('progress', job)?.openRuns ?? Number.POSITIVE_INFINITY;
     return this.#latestRuns(job, most, isOpenRun).map((run) => this.#withAttempts(run));
   }
@@ -370,23 +370,23 @@ export class StateReader extends StoredTables {
     return runs.reverse();
   }
 
-  /** Returns all stored executions of a job, sorted by stamp and then by node. */
-  executions(job: JobName): readonly ExecutionRecord[] {
-    const executions: ExecutionRecord[] = [];
-    this.visitExecutions(job, (record) => executions.push(record) > 0);
-    return executions;
+  /** Returns all stored attempts of a job, sorted by stamp and then by node. */
+  executions(job: JobName): readonly AttemptRecord[] {
+    const attempts: AttemptRecord[] = [];
+    this.visitAttemptsOfJob(job, (record) => attempts.push(record) > 0);
+    return attempts;
   }
 
-  visitExecutions(job: JobName, visit: (record: ExecutionRecord) => boolean): void {
-    visitExecutions(this, job, visit);
+  visitAttemptsOfJob(job: JobName, visit: (record: AttemptRecord) => boolean): void {
+    visitAttemptsOfJob(this, job, visit);
   }
 
   /**
-   * Returns the latest executions, newest first. They include running executions that are hidden because the job's
-   * history was deleted. `before` is a stamp or the ID of an execution: only earlier executions are returned.
+   * Returns the latest attempts, newest first. They include running attempts that are hidden because the job's
+   * history was deleted. `before` is a stamp or the ID of an attempt: only earlier attempts are returned.
    */
-  latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[] {
-    const found: ExecutionRecord[] = [];
+  lastAttemptsOfJob(job: JobName, limit: number, before?: string): readonly AttemptRecord[] {
+    const found: AttemptRecord[] = [];
     const end = before === undefined ? {} : { to: tableKey('attempts', `${job}\0${before}`) };
     this.scanRange(
       'attempts',
@@ -403,7 +403,7 @@ export class StateReader extends StoredTables {
         const wanted =
           before === undefined
             ? attempts
-            : attempts.filter(({ stamp, node }) => compareBytewise(executionId(stamp, node), before) < 0);
+            : attempts.filter(({ stamp, node }) => compareBytewise(attemptIdOf(stamp, node), before) < 0);
         found.push(...wanted);
         left -= wanted.length;
         return left > 0 && runStamp > oldest;
@@ -412,8 +412,8 @@ export class StateReader extends StoredTables {
     return found.sort((a, b) => (isEarlier(a, b) ? 1 : -1)).slice(0, limit);
   }
 
-  /** Returns running executions, except for those that are hidden because the job's history was deleted. */
-  openExecutions(job: JobName): readonly ExecutionRecord[] {
+  /** Returns running attempts, except for those that are hidden because the job's history was deleted. */
+  openAttempts(job: JobName): readonly AttemptRecord[] {
     const running = this.openRuns(job).flatMap(({ executions }) =>
       executions.filter(({ state }) => state.result === 'running'),
     );
@@ -421,7 +421,7 @@ export class StateReader extends StoredTables {
   }
 
   /** Returns the names of jobs that have records in this table. They are sorted, and start after `after`. */
-  jobsWith(table: 'work' | 'history' | 'unrepeated' | 'runs', after: string, limit: number): readonly JobName[] {
+  jobsWith(table: 'work' | 'history' | 'notDone' | 'runs', after: string, limit: number): readonly JobName[] {
     return jobsWith(this.store, { table, after, limit });
   }
 
@@ -444,20 +444,20 @@ export class StateReader extends StoredTables {
   }
 
   /** Returns the stored output. Empty if there is none. */
-  output(execution: ExecutionRecord): Uint8Array {
-    const { failedProcessor } = execution;
-    return failedProcessor === undefined ? this.outputForAdmins(execution) : withheldOutput(failedProcessor);
+  output(attempt: AttemptRecord): Uint8Array {
+    const { failedProcessor } = attempt;
+    return failedProcessor === undefined ? this.outputForAdmins(attempt) : withheldOutput(failedProcessor);
   }
 
-  outputForAdmins(execution: ExecutionRecord): Uint8Array {
-    return execution.shortOutput ?? plainOutput(execution, this.store.get(storedOutputKey(execution)));
+  outputForAdmins(attempt: AttemptRecord): Uint8Array {
+    return attempt.shortOutput ?? plainOutput(attempt, this.store.get(storedOutputKey(attempt)));
   }
 
   /** Returns a part of the output. */
-  outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
-    if ((execution.shortOutput ?? execution.compressedBytes ?? execution.failedProcessor) !== undefined)
-      return this.output(execution).slice(start, end);
-    return this.store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
+  outputPart(attempt: AttemptRecord, start: number, end?: number): Uint8Array {
+    if ((attempt.shortOutput ?? attempt.compressedBytes ?? attempt.failedProcessor) !== undefined)
+      return this.output(attempt).slice(start, end);
+    return this.store.read(storedOutputKey(attempt), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }
 
   notes(job: JobName): readonly RunNote[] {
@@ -482,24 +482,24 @@ export class StateReader extends StoredTables {
   /** The same, with the retries of those of its latest runs that sleep in their own records, or else with the next such retry. */
   waitingWork(job: JobName): readonly UnplacedWork[] {
     if (countSleepers(this, job) === 0) return this.openWork(job);
-    const latest = this.#latestRuns(job, runLimits.executionsPerJob, () => true);
+    const latest = this.#latestRuns(job, runLimits.attemptsPerJob, () => true);
     const retries = latest.filter(isPlanned).flatMap((run) => sleepingAttemptOf(run) ?? []);
     return [...this.openWork(job), ...(retries.length > 0 ? retries : nextRetries(this, job, 1))];
   }
 
-  /** Returns executions that were recorded as lost. */
-  recentLosses(query: RecentQuery): RecentPage<ExecutionRecord> {
+  /** Returns attempts that were recorded as lost. */
+  recentLosses(query: RecentQuery): RecentPage<AttemptRecord> {
     if (query.job === null || this.#isPerNode(query.job))
-      return this.#recentIn('lost', query, (entry) => this.executionOf(entry));
-    const lost = this.executions(query.job).filter((execution) => endStateOf(execution) === 'lost');
+      return this.#recentIn('lost', query, (entry) => this.attemptOf(entry));
+    const lost = this.executions(query.job).filter((attempt) => endStateOf(attempt) === 'lost');
     return cutNewestFirst(lost, query, ({ finishedAtNs }) => wallMsOf(finishedAtNs));
   }
 
-  /** Returns executions that started late, whether finished or not. */
-  recentLates(query: RecentQuery): RecentPage<ExecutionRecord> {
+  /** Returns attempts that started late, whether finished or not. */
+  recentLates(query: RecentQuery): RecentPage<AttemptRecord> {
     if (query.job === null || this.#isPerNode(query.job))
-      return this.#recentIn('late', query, (entry) => this.executionOf(entry));
-    const late = this.executions(query.job).filter(isLateExecution);
+      return this.#recentIn('late', query, (entry) => this.attemptOf(entry));
+    const late = this.executions(query.job).filter(isLateAttempt);
     return cutNewestFirst(late, query, ({ stamp }) => wallMsOf(wallNs(stamp)));
   }
 
@@ -521,8 +521,8 @@ export class StateReader extends StoredTables {
     };
   }
 
-  /** Returns the execution of an entry. Undefined if it was deleted in the meantime. */
-  executionOf({ job, execution }: RunEntry): ExecutionRecord | undefined {
+  /** Returns the attempt of an entry. Undefined if it was deleted in the meantime. */
+  attemptOf({ job, execution }: RunEntry): AttemptRecord | undefined {
     return execution === null ? undefined : this.execution(job, execution);
   }
 
@@ -546,8 +546,8 @@ export class StateReader extends StoredTables {
     return this.store.snapshot();
   }
 
-  /** Returns the stored executions of a run, including hidden ones. */
-  executionsOfRun({ job, runStamp }: RunRef): readonly ExecutionRecord[] {
+  /** Returns the stored attempts of a run, including hidden ones. */
+  attemptsByRun({ job, runStamp }: RunRef): readonly AttemptRecord[] {
     const run = this.get('runs', keyOfRun(job, runStamp));
     return run === undefined ? [] : attemptsOf(this, run);
   }
@@ -596,10 +596,10 @@ export class StateReader extends StoredTables {
     return this.#deletedJobs.find(name);
   }
 
-  /** Visits the running executions of all jobs, until `visit` returns false. */
-  eachOpenExecution(visit: (record: ExecutionRecord) => unknown): void {
+  /** Visits the running attempts of all jobs, until `visit` returns false. */
+  eachOpenAttempt(visit: (record: AttemptRecord) => unknown): void {
     for (const run of this.latestEntries('open', { limit: Number.POSITIVE_INFINITY }).toReversed())
-      for (const record of this.executionsOfRun(run))
+      for (const record of this.attemptsByRun(run))
         if (record.state.result === 'running' && visit(record) === false) return;
   }
 }
@@ -633,7 +633,7 @@ class AccessReader implements AccessReads {
   }
 }
 
-const storedOutputKey = (execution: ExecutionRecord): Uint8Array => tableKey('outputs', outputKey(execution));
+const storedOutputKey = (attempt: AttemptRecord): Uint8Array => tableKey('outputs', outputKey(attempt));
 
 /** Names contain no NUL, so the name followed by NUL is greater than the name and less than all following names. */
 const rangeAfter = (table: 'jobs' | 'progress', name: string): KeyRange => ({

@@ -5,7 +5,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import type { Cordon } from './records.ts';
 
 export const limits = {
-  /** Maximum number of nodes on which no new executions may start. The API reads all of them with the list of nodes. */
+  /** Maximum number of nodes on which no new attempts may start. The API reads all of them with the list of nodes. */
   cordons: 1_000,
 } as const;
 

@@ -26,7 +26,7 @@ import { clusterIdentity, cordon, handover, registrationToken } from './records.
 const nodeNames = listOf(text<NodeName>());
 
 export const nodeCommands = {
-  /** `value`: null if the node may start new executions again. */
+  /** `value`: null if the node may start new attempts again. */
   setCordon: command({
     code: 63,
     fields: record({ node: text<NodeName>(), value: nullable(cordon) }),

@@ -1,11 +1,11 @@
 export const nodeLimits = {
   /**
-   * Maximum number of executions on one node that are running or whose end isn't committed yet. Further executions
+   * Maximum number of attempts on one node that are running or whose end isn't committed yet. Further attempts
    * wait.
    */
-  executionsPerWorker: 16_384,
+  attemptsPerWorker: 16_384,
   /**
-   * After `maxConcurrentStarts` is reached, further executions wait until this many can start together and share one
+   * After `maxConcurrentStarts` is reached, further attempts wait until this many can start together and share one
    * journal write.
    */
   startBatchSize: 8,
@@ -15,7 +15,7 @@ export const nodeLimits = {
    */
   leaseMs: 20_000,
   /**
-   * Interval at which a node renews its lease, with one message for all its executions. Three renewals in a row may be
+   * Interval at which a node renews its lease, with one message for all its attempts. Three renewals in a row may be
    * lost.
    */
   leaseRenewMs: 5_000,

@@ -9,10 +9,10 @@ import { spellingHints } from './tag-spellings.ts';
 import { bindingTag, neededTags, nodeTag, type PlacedJob, tagsWithName } from './targets.ts';
 import { describeCaseMismatch, describeUnmetTag, kubernetesProblem } from './unmatched-nodes.ts';
 
-/** The tags of each node that can start executions. */
+/** The tags of each node that can start attempts. */
 export interface LiveTags {
   readonly all: readonly StringMap[];
-  /** Nodes that are running, but may not start new executions. */
+  /** Nodes that are running, but may not start new attempts. */
   readonly cordoned: readonly (Cordon & { readonly tags: StringMap })[];
   readonly index: TagIndex<StringMap>;
 }
@@ -22,7 +22,7 @@ export interface TaggedNode {
   readonly name: NodeName;
   readonly status: string;
   readonly tags: StringMap;
-  /** Set if the node may not start new executions. */
+  /** Set if the node may not start new attempts. */
   readonly cordon?: Cordon | undefined;
 }
 
@@ -53,7 +53,7 @@ export function hasNode(tags: StringMap | null, live: LiveTags): boolean {
 
 export const cordonEffect = (node: string): string => `the node ${node} starts no new jobs`;
 
-/** Explains why no executions start on a node. */
+/** Explains why no attempts start on a node. */
 export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
   `${cordonEffect(node)}, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon nodes uncordon ${node}`;
 

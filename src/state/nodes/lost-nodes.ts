@@ -1,7 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
 import type { JobDefinition } from '../jobs/records.ts';
-import { placingJobOf } from '../runs/unrepeated/each-node.ts';
+import { placingJobOf } from '../runs/not-done/each-node.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 import { accepts, allowCommand, demandOf, describeAllowed, usesServersDisk } from './allow-lists.ts';
 import { selectorOf } from './node-selector.ts';

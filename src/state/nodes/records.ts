@@ -16,7 +16,7 @@ import {
 } from '../../encoding/shapes.ts';
 
 /**
- * Marks a node on which no new executions start, for example during maintenance. Running ones continue. This is part of
+ * Marks a node on which no new attempts start, for example during maintenance. Running ones continue. This is part of
  * the replicated state, so that it survives restarts of the node and of the leader.
  */
 export const cordon = record({

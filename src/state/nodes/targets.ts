@@ -13,7 +13,7 @@ export interface Worker {
   readonly node: NodeName;
   readonly epoch: Epoch;
   readonly tags: StringMap;
-  /** Maximum number of concurrent executions (`--max-executions`). Undefined if there is no limit. */
+  /** Maximum number of concurrent attempts (`--max-executions`). Undefined if there is no limit. */
   readonly maxExecutions?: number;
   /** Maximum number of concurrent requests to one host (`--http-connections-per-host`). Undefined for the default. */
   readonly httpConnections?: number;
@@ -21,7 +21,7 @@ export interface Worker {
   readonly isLeaving?: boolean;
 }
 
-/** The tag in which nodes announce their maximum number of executions. */
+/** The tag in which nodes announce their maximum number of attempts. */
 export const maxExecutionsTag = 'max_executions';
 
 /** The tag in which nodes announce their number of connections to one host, unless it is the default. */

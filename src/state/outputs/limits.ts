@@ -5,7 +5,7 @@ export const outputLimits = {
   outputBytes: 256_000,
   /** Largest value of `--output-limit`, in bytes. A result with its output must fit into one append message. */
   outputLimitBytes: 4 << 20,
-  /** Maximum number of bytes per update of a running execution's live output, and the interval between updates. */
+  /** Maximum number of bytes per update of a running attempt's live output, and the interval between updates. */
   liveOutputBytes: 64 << 10,
   liveOutputMs: 50,
   /** Largest piece in which a node sends a whole output. Its other messages may have to wait behind one piece. */

@@ -1,14 +1,14 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { countLines, joinTail } from '../../common/tail-buffer.ts';
 import type { ProcessorName } from '../jobs/executors.ts';
-import type { ExecutionStart } from '../machine/changes.ts';
-import type { ExecutionRecord, StopReason } from '../runs/records.ts';
+import type { AttemptStart } from '../machine/changes.ts';
+import type { AttemptRecord, StopReason } from '../runs/records.ts';
 import { outputLimits } from './limits.ts';
 
 export const limits = {
-  /** Minimum interval between two timestamps that are stored for the output of an execution. */
+  /** Minimum interval between two timestamps that are stored for the output of an attempt. */
   outputMarkMs: 1_000,
-  /** Maximum number of output timestamps per execution. Together, they take a few hundred bytes. */
+  /** Maximum number of output timestamps per attempt. Together, they take a few hundred bytes. */
   maxOutputMarks: 256,
 } as const;
 
@@ -31,7 +31,7 @@ export const getRetainedBytes = (processors: Processors, storedBytes: number): n
     ? Math.max(storedBytes, outputLimits.outputLimitBytes)
     : storedBytes;
 
-/** Returns the path to which the processor `files` writes the output of an execution. */
+/** Returns the path to which the processor `files` writes the output of an attempt. */
 export function outputFile(settings: StringMap, executionId: string): string {
   const folder = (settings.log_dir ?? '') === '' ? '/var/log/dkron' : settings.log_dir;
   // The ID contains the name of a node, which may contain slashes. The file must still be written to this folder.
@@ -108,11 +108,11 @@ const noExecutor = encodeText(
 const unknownExecutor = encodeText('grpc_agent: Specified executor is not present');
 
 /**
- * Returns the output of an execution that can't start, because a secret is missing, or because the job's executor is
+ * Returns the output of an attempt that can't start, because a secret is missing, or because the job's executor is
  * missing or not available on this node. Null if it can start.
  */
 export function unstartableOutput(
-  { executor, secrets }: Pick<ExecutionStart, 'executor' | 'secrets'>,
+  { executor, secrets }: Pick<AttemptStart, 'executor' | 'secrets'>,
   executors: ReadonlySet<string>,
 ): Uint8Array | null {
   if (secrets !== undefined && secrets.problem !== '') return encodeText(`Not started: ${secrets.problem}\n`);
@@ -120,7 +120,7 @@ export function unstartableOutput(
   return executors.has(executor) ? null : unknownExecutor;
 }
 
-/** Outputs of executions that couldn't start, because their start couldn't be recorded in the journal. */
+/** Outputs of attempts that couldn't start, because their start couldn't be recorded in the journal. */
 export const journalFullOutputs = {
   space: encodeText("Not started: the disk of this node's data directory is full. Free some space there.\n"),
   files: encodeText('Not started: this node has too many open files. Raise its limit (ulimit -n, LimitNOFILE=).\n'),
@@ -128,7 +128,7 @@ export const journalFullOutputs = {
 
 export const stoppedBeforeStart = encodeText('Stopped before it was started.\n');
 
-/** Error of executions that their node terminated because it had lost contact with the leader (guarantee P3). */
+/** Error of attempts that their node terminated because it had lost contact with the leader (guarantee P3). */
 export const revokedError = 'stopped: its node lost contact with the leader, which may now run the job elsewhere';
 const stopTexts: Readonly<Record<StopReason, string>> = {
   request: 'stopped by request',
@@ -156,7 +156,7 @@ export interface OutputMark {
 }
 
 /**
- * Records when an execution writes output, in the form of marks. If there are too many marks, the one whose neighbours
+ * Records when an attempt writes output, in the form of marks. If there are too many marks, the one whose neighbours
  * are closest together in time is removed.
  */
 export class OutputClock {
@@ -240,19 +240,19 @@ export function unpackMarks(bytes: Uint8Array): readonly OutputMark[] {
   return marks;
 }
 
-type Timed = Pick<ExecutionRecord, 'startedAtNs' | 'finishedAtNs' | 'outputTimes'>;
+type Timed = Pick<AttemptRecord, 'startedAtNs' | 'finishedAtNs' | 'outputTimes'>;
 
-/** Whether the execution was too short to store marks. All its output then has the start time of the execution. */
+/** Whether the attempt was too short to store marks. All its output then has the start time of the attempt. */
 export const isBrief = ({ startedAtNs, finishedAtNs }: Omit<Timed, 'outputTimes'>): boolean =>
   finishedAtNs - startedAtNs < BigInt(limits.outputMarkMs) * 1_000_000n;
 
 /**
- * Returns when each part of an execution's output was written. Empty if the execution was recorded by a release that
+ * Returns when each part of an attempt's output was written. Empty if the attempt was recorded by a release that
  * didn't store these times.
  */
-export function marksOf(execution: Timed): readonly OutputMark[] {
-  if (execution.outputTimes !== undefined) return unpackMarks(execution.outputTimes);
-  return isBrief(execution) ? [{ offset: 0, atMs: Number(execution.startedAtNs / 1_000_000n) }] : [];
+export function marksOf(attempt: Timed): readonly OutputMark[] {
+  if (attempt.outputTimes !== undefined) return unpackMarks(attempt.outputTimes);
+  return isBrief(attempt) ? [{ offset: 0, atMs: Number(attempt.startedAtNs / 1_000_000n) }] : [];
 }
 
 /** Shown instead of a line's time if the time isn't known. It has the same width. */

@@ -1,4 +1,4 @@
-import type { PrintedPassword } from '../runs/attempts/execution-result.ts';
+import type { PrintedPassword } from '../runs/attempts/attempt-result.ts';
 import { HIDDEN } from '../secrets/masked-command.ts';
 
 /*

@@ -1,4 +1,4 @@
-import type { ExecutionId, JobName } from '../../common/units.ts';
+import type { AttemptId, JobName } from '../../common/units.ts';
 import { bytes, count, flag, later, struct, text } from '../../encoding/shapes.ts';
 
 /** A part of an output that its node keeps in a file. */
@@ -12,7 +12,7 @@ export const outputPiece = struct<OutputPiece>({ totalBytes: count(), bytes, isP
 
 /** An output that a node keeps in a file. `job` is the name that the job had when the attempt started. */
 export interface KeptOutput {
-  readonly id: ExecutionId;
+  readonly id: AttemptId;
   readonly job: JobName;
 }
 export const keptOutput = struct<KeptOutput>({ id: text(), job: text() });

@@ -4,11 +4,11 @@ import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { forDueTime, isPart, isSameWork, withoutRepair } from '../runs/launch/purposes.ts';
+import { recordOfDueTimes } from '../runs/not-done/due-times.ts';
+import { eachCounts } from '../runs/not-done/latest-only.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { WorkRef } from '../runs/records.ts';
 import { concludeAbsence } from '../runs/results/conclude-run.ts';
-import { recordOfDueTimes } from '../runs/unrepeated/due-times.ts';
-import { eachCounts } from '../runs/unrepeated/latest-only.ts';
 import type { PausedJob } from './records.ts';
 import { workAfterPause } from './run-after-pause.ts';
 

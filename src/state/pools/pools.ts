@@ -5,15 +5,15 @@ import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { isClockSetBack, nextStartInMs, withStart } from './rates.ts';
 import type { PoolRecord } from './records.ts';
 
-/** A pool with free capacity. `free` is the number of waiting executions that can start now. */
+/** A pool with free capacity. `free` is the number of waiting attempts that can start now. */
 export interface FreedPool {
   readonly pool: string;
   readonly free: number;
 }
 
-type Member = Pick<JobRecord, 'pool' | 'executionsRunning' | 'executionsWaitingForNode' | 'executionsWaitingForPool'>;
+type Member = Pick<JobRecord, 'pool' | 'attemptsRunning' | 'attemptsWaitingForNode' | 'attemptsWaitingForPool'>;
 
-/** Returns how many more executions the pool admits. */
+/** Returns how many more attempts the pool admits. */
 export const getFreeCapacity = ({ size, running, waitingForNode }: PoolRecord): number =>
   size === null ? Number.POSITIVE_INFINITY : Math.max(0, size - running - waitingForNode);
 
@@ -63,7 +63,7 @@ export class PoolLedger {
     if (after !== undefined) this.#count(after, 1);
   }
 
-  /** Returns the pools that changed since the last call and have free capacity for waiting executions. */
+  /** Returns the pools that changed since the last call and have free capacity for waiting attempts. */
   takeFreed(): readonly FreedPool[] {
     if (this.#touched.size === 0) return [];
     const pools = [...this.#touched].map((name) => this.#get(name));
@@ -85,9 +85,9 @@ export class PoolLedger {
     this.#put({
       ...pool,
       jobs: pool.jobs + by,
-      running: pool.running + by * job.executionsRunning,
-      waitingForNode: pool.waitingForNode + by * job.executionsWaitingForNode,
-      waiting: pool.waiting + by * job.executionsWaitingForPool,
+      running: pool.running + by * job.attemptsRunning,
+      waitingForNode: pool.waitingForNode + by * job.attemptsWaitingForNode,
+      waiting: pool.waiting + by * job.attemptsWaitingForPool,
     });
   }
 
@@ -101,6 +101,6 @@ export class PoolLedger {
 const isCountedAlike = (one: Member, other: Member): boolean =>
   one.pool === other.pool &&
   (one.pool === null ||
-    (one.executionsRunning === other.executionsRunning &&
-      one.executionsWaitingForNode === other.executionsWaitingForNode &&
-      one.executionsWaitingForPool === other.executionsWaitingForPool));
+    (one.attemptsRunning === other.attemptsRunning &&
+      one.attemptsWaitingForNode === other.attemptsWaitingForNode &&
+      one.attemptsWaitingForPool === other.attemptsWaitingForPool));

@@ -1,4 +1,4 @@
-import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
+import { attemptIdOf, type JobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
@@ -8,6 +8,9 @@ import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { activePauses } from '../pauses/pause-rules.ts';
 import { isPart } from '../runs/launch/purposes.ts';
+import { needsEachNode } from '../runs/not-done/each-node.ts';
+import { needsOnlyLatest } from '../runs/not-done/latest-only.ts';
+import { isBesideUndoneWork } from '../runs/not-done/overridden-params.ts';
 import { findPlan } from '../runs/planned/find-plan.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
@@ -17,9 +20,6 @@ import { isAbandoned, isCutShort } from '../runs/results/conclude-run.ts';
 import { reaches } from '../runs/results/job-health.ts';
 import { isFailedResult, newlyAbsentNodes } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
-import { needsEachNode } from '../runs/unrepeated/each-node.ts';
-import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
-import { isBesideUndoneWork } from '../runs/unrepeated/overridden-params.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { hasParentOfOtherTeam } from './blocked-jobs.ts';
 import { kindOf } from './causes.ts';
@@ -69,7 +69,7 @@ export function updateProblems(
       const problem = recordEnd(ledger, change, nowMs);
       if (problem !== undefined) markSuccess(out, first, at, problem);
       if (change.result === 'succeeded') showRemainingFailure(ledger, jobOfInstance(change.job), nowMs);
-    } else if (change?.type === 'executionOpened' && isLateStart(change))
+    } else if (change?.type === 'attemptOpened' && isLateStart(change))
       recordLateOpening(ledger, ledger.runs.get(change.start), lateOpenings, nowMs);
     else if (change !== undefined) recordChange(ledger, change, nowMs);
     // A recovery is reported before the success that has caused it.
@@ -84,17 +84,17 @@ export function updateProblems(
 
 function recordChange(ledger: Ledger, change: Change, nowMs: WallMs): void {
   if (change.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs, change);
-  else if (change.type === 'executionEnded' && change.outcome !== 'success') noteFailedAttempt(ledger, change, nowMs);
+  else if (change.type === 'attemptEnded' && change.outcome !== 'success') noteFailedAttempt(ledger, change, nowMs);
   else if (change.type === 'jobSet') jobChanged(ledger, change, nowMs);
   else if (change.type === 'jobRenamed') ledger.problems.rename(change.name, change.to, nowMs);
   else if (change.type === 'jobDeleted') relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
 }
 
-/** Adds the problem to the end of the execution with which the run at position `at` has succeeded. */
+/** Adds the problem to the end of the attempt with which the run at position `at` has succeeded. */
 function markSuccess(out: Change[], first: number, at: number, problem: string): void {
   for (let before = at - 1; before >= first && out[before]?.type !== 'launchEnded'; before -= 1) {
     const change = out[before];
-    if (change?.type !== 'executionEnded') continue;
+    if (change?.type !== 'attemptEnded') continue;
     out[before] = { ...change, problem };
     return;
   }
@@ -137,7 +137,7 @@ function recordAbsence(
 /** If a job is blocked although no parent owes work, no parent has a problem, so the job needs its own. */
 function isOwnBlock(ledger: Ledger, { code, values: parents }: Reason): boolean {
   return (
-    code === 'results_expired' || (code === 'blocked' && parents.every((name) => ledger.job(name)?.unrepeated === null))
+    code === 'results_expired' || (code === 'blocked' && parents.every((name) => ledger.job(name)?.notDone === null))
   );
 }
 
@@ -269,7 +269,7 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const job = ledger.job(run.job);
   const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run) && !isBesideUndoneWork(ledger, run);
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
-    runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
+    runs.attemptsOfRun(run).some(({ stamp, node }) => execution === attemptIdOf(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
   // A success for an earlier time can leave the job failing. No recovery is sent then, so its problems stay open.
   const works = hasSucceeded && job?.failure == null;
@@ -327,7 +327,7 @@ const isStillBlocked = (job: JobRecord | undefined, affected: AffectedJob, nowMs
 function isCaughtUp(job: JobRecord | undefined, affected: AffectedJob, success: Run, nowMs: WallMs): boolean {
   const doneMs = Math.max(isPart(success.purpose) ? 0 : success.scheduledAtMs, job?.lastDone?.forMs ?? 0);
   // The part of a child is missed when its parent ends, which is later than the time that its work is for.
-  const hasDoneLastPart = success.completesWork === true && job?.unrepeated === null;
+  const hasDoneLastPart = success.completesWork === true && job?.notDone === null;
   const hasDoneMissed = hasDoneLastPart || missedTimesOf(affected).every((atMs) => reaches(doneMs, atMs, nowMs));
   return (affected.failures === 0 || job?.failure == null) && hasDoneMissed;
 }

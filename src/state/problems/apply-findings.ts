@@ -1,4 +1,4 @@
-import type { ExecutionId, JobName, NodeName, WallMs } from '../../common/units.ts';
+import type { AttemptId, JobName, NodeName, WallMs } from '../../common/units.ts';
 import { nodeOf, stampOf } from '../../common/units.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -93,7 +93,7 @@ export function findExpiredJobs(
 ): readonly AffectedJob[] {
   if (kindOf(cause) === 'failure' || downTags !== null || nowMs - lastMs <= problemLimits.missedRunsMs) return [];
   const lacksWork = (job: JobRecord | undefined): boolean =>
-    job !== undefined && (job.unrepeated !== null || job.replacedInRow > 0);
+    job !== undefined && (job.notDone !== null || job.replacedInRow > 0);
   return all.filter(
     ({ job, awaits, failures, misses, latest }) =>
       awaits !== null && latest?.absent?.group == null && failures === 0 && (misses === 0 || !lacksWork(jobs.job(job))),
@@ -133,7 +133,7 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
   // The run may have ended since the leader has raised the alarm.
   const isOver =
     event === 'slow'
-      ? runs.execution(name, stampOf(execution as ExecutionId), nodeOf(execution as ExecutionId))?.state.result !==
+      ? runs.execution(name, stampOf(execution as AttemptId), nodeOf(execution as AttemptId))?.state.result !==
         'running'
       : job.disabled || (event === 'overdue' && (job.lastDone?.atMs ?? 0) > sinceMs);
   if (isOver) return;

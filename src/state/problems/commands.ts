@@ -2,7 +2,7 @@ import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { expireNotDone } from '../runs/not-done/not-done-ledger.ts';
 import { applyUnaccounted, unaccountedWork } from '../runs/verdict/apply-unaccounted.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
 import {
@@ -50,7 +50,7 @@ export const problemCommands = {
       reports: listOf(reportFinding),
       jobs: listOf(jobFinding),
       expired: listOf(text()),
-      /** Jobs with unrepeated runs that have expired. */
+      /** Jobs with runs that are not done that have expired. */
       expiredRuns: later(listOf(text<JobName>())),
     }),
     purpose: 'end',
@@ -60,7 +60,7 @@ export const problemCommands = {
       for (const finding of nodes) applyNodeFinding(ledger, finding, nowMs);
       for (const finding of jobs) applyJobFinding(ledger, finding, nowMs);
       for (const id of expired) expireMissedRuns(ledger, id, nowMs);
-      for (const job of expiredRuns) expireUnrepeated(ledger, job, nowMs);
+      for (const job of expiredRuns) expireNotDone(ledger, job, nowMs);
       return DONE;
     },
   }),

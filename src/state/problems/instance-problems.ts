@@ -1,4 +1,4 @@
-import { executionId, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
+import { attemptIdOf, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
 import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -13,10 +13,10 @@ import {
   isFailing,
   limits as spreadLimits,
 } from '../runs/node-rows/spread.ts';
+import { isBesideUndoneWork } from '../runs/not-done/overridden-params.ts';
 import type { Run } from '../runs/records.ts';
 import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
-import { isBesideUndoneWork } from '../runs/unrepeated/overridden-params.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { causeOf, kindOf, nodeOfCause } from './causes.ts';
 import { recoveryIn } from './job-events.ts';
@@ -77,7 +77,7 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
   const [name, node] = [jobOfInstance(run.job), nodeOfInstance(run.job)];
   const before = ledger.nodeRows.row(name, node);
   if (instance === undefined || before === undefined) return;
-  const attempts = ledger.runs.executionsOf(run);
+  const attempts = ledger.runs.attemptsOfRun(run);
   const last = lastAttempts(attempts).at(-1);
   const { absence: _, ...present } = before;
   const counted = (last && withResult(ledger, name, present, run, last)) ?? before;
@@ -85,7 +85,7 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
     run.result === 'succeeded' && !isTrialRun(run) && instance.failure === null && !isBesideUndoneWork(ledger, run);
   const isOver = (alarm: JobAlarm): boolean =>
     alarm.event === 'slow'
-      ? attempts.some((one) => alarm.execution === executionId(one.stamp, node))
+      ? attempts.some((one) => alarm.execution === attemptIdOf(one.stamp, node))
       : hasWorked && endsAlarm(instance, alarm, run, nowMs);
   const alarms = counted.alarms.filter((alarm) => !isOver(alarm));
   const { sharesProblem: _shared, ...recovered } = counted;

@@ -12,7 +12,7 @@ export class LateOpenings {
   /** The changes of the command begin at `first`. */
   constructor(changes: readonly Change[], first: number) {
     for (const change of changes.slice(first)) {
-      if (change.type !== 'executionOpened' || !isLateStart(change)) continue;
+      if (change.type !== 'attemptOpened' || !isLateStart(change)) continue;
       const { runStamp } = change.start;
       this.#countByRun.set(runStamp, (this.#countByRun.get(runStamp) ?? 0) + 1);
     }

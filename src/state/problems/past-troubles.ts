@@ -3,11 +3,11 @@ import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { undoneTotalsOf } from '../runs/not-done/undone-plans.ts';
 import { isBlocked } from '../runs/reasons/reasons.ts';
 import { noteOf, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
-import { undoneTotalsOf } from '../runs/unrepeated/undone-plans.ts';
 import { causeOf } from './causes.ts';
 import { problemLimits } from './limits.ts';
 import { causeOfPlans, countOwnUndone } from './plan-problems.ts';
@@ -34,7 +34,7 @@ export function recordPastTroubles(
   const successMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
   // A planned run that was cancelled or moved after a failed attempt leaves its job failing, but is no problem.
   const hasOnlySettledPlans =
-    job.unrepeated === null && problems.reads.get('planFailures', ledger.idOf(job.name)) !== undefined;
+    job.notDone === null && problems.reads.get('planFailures', ledger.idOf(job.name)) !== undefined;
   const failures =
     job.failure !== null && !hasOnlySettledPlans ? failuresOf({ problems, runs, nodeRows }, job, history === null) : [];
   const earlier = (history ?? []).filter(
@@ -43,8 +43,7 @@ export function recordPastTroubles(
   );
   // The runs that a job owes its application are one problem, whatever their errors are.
   const isOfPlans =
-    countOwnUndone(undoneTotalsOf(problems.reads, job.name)) > 0 &&
-    job.unrepeated?.planRecords === job.unrepeated?.listed;
+    countOwnUndone(undoneTotalsOf(problems.reads, job.name)) > 0 && job.notDone?.planRecords === job.notDone?.listed;
   const sharedCause = isOfPlans ? causeOfPlans(job.name) : undefined;
   for (const trouble of failures) {
     const sinceMs = wallMs(Math.min(trouble.sinceMs, ...earlier.map(({ firstMs }) => firstMs)));

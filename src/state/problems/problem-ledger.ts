@@ -355,7 +355,7 @@ export class ProblemLedger {
     this.put(rest.jobs === 0 && rest.downTags === null ? { ...rest, mergedInto: to.id } : rest, atMs);
   }
 
-  /** Removes the lines of a job's output from all its problems. Users may delete executions because these contain a password. */
+  /** Removes the lines of a job's output from all its problems. Users may delete attempts because these contain a password. */
   forgetOutputs(job: JobName, { from, to }: ProblemRange): void {
     const ids: string[] = [];
     const addIfInRange = (id: string): boolean => {

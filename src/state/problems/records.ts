@@ -107,7 +107,7 @@ export const affectedRun = record({
   /** When the run ended or started late, or the last due time that was missed. */
   atMs: amount<WallMs>(),
   count: amount(),
-  /** The ID of the execution that explains the trouble. Empty if there is none. */
+  /** The ID of the attempt that explains the trouble. Empty if there is none. */
   execution: text(),
 });
 export type AffectedRun = Static<typeof affectedRun>;
@@ -153,7 +153,7 @@ export const runEvidence = record({
   node: text<NodeName>(),
   attempt: count(),
   startedMs: amount<WallMs>(),
-  /** The exact end and duration of a failed execution. 0 for other trouble. */
+  /** The exact end and duration of a failed attempt. 0 for other trouble. */
   finishedAtNs: long<WallNs>(),
   durationMs: amount(),
   error: text(),
@@ -206,7 +206,7 @@ export const jobAlarm = record({
   limit: text(),
   /** Why the job hasn't succeeded. Empty if that isn't known. */
   explanation: text(),
-  /** The ID of the slow execution. */
+  /** The ID of the slow attempt. */
   execution: text(),
   /** Set if the job has no `slow_after`, but its run seems to hang. */
   isUnasked: later(constant(true)),

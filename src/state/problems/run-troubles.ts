@@ -1,5 +1,5 @@
 import { assertNever } from '../../common/assert.ts';
-import { executionId, type JobName, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import { attemptIdOf, type JobName, nodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../common/units.ts';
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
@@ -11,7 +11,7 @@ import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because, isCutShortByHours } from '../runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
+import type { AttemptRecord, Run, RunNote } from '../runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
 import { visitSeparateAttempts } from '../runs/storage/attempt-reads.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
@@ -63,15 +63,15 @@ const noEnding = plainEnding({ code: 'error', value: '' });
 /** Number of further nodes whose errors are stored with a failed run. */
 export const NAMED_NODES = 10;
 
-type RunReads = Pick<RunLedger, 'output' | 'executionsOf'>;
+type RunReads = Pick<RunLedger, 'output' | 'attemptsOfRun'>;
 
-function endingOf(runs: RunReads, attempt: ExecutionRecord): Ending | null {
-  const outputPart = (one: ExecutionRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
+function endingOf(runs: RunReads, attempt: AttemptRecord): Ending | null {
+  const outputPart = (one: AttemptRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
   return readFailure({ outputPart }, attempt);
 }
 
 /** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
-export function failureOfAttempt(runs: RunReads, job: JobName, attempt: ExecutionRecord) {
+export function failureOfAttempt(runs: RunReads, job: JobName, attempt: AttemptRecord) {
   const ending = endingOf(runs, attempt) ?? noEnding;
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
@@ -79,14 +79,14 @@ export function failureOfAttempt(runs: RunReads, job: JobName, attempt: Executio
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
 export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
-  const executions = runs.executionsOf(run);
+  const executions = runs.attemptsOfRun(run);
   const attempts = lastAttempts(executions);
   const unsuccessful = attempts.filter((one) => !hasSucceeded(one) && one.state.result !== 'running');
-  const causeOfAttempt = (one: ExecutionRecord): ProblemCause => failureOfAttempt(runs, job, one).cause;
+  const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(runs, job, one).cause;
   const own = unsuccessful.filter(({ stop }) => stop === null);
   const typical = filed && own.findLast((one) => groupOf(causeOfAttempt(one)) === groupOf(filed));
   // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
-  // it has no failed execution.
+  // it has no failed attempt.
   const last = typical ?? own.at(-1) ?? unsuccessful.at(-1) ?? attempts.at(-1);
   // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before.
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
@@ -103,7 +103,7 @@ export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause,
       : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
   const named = others.slice(0, NAMED_NODES).map((one) => ({ node: one.node, cause: causeOfAttempt(one) }));
-  const execution = last === undefined ? '' : executionId(last.stamp, node);
+  const execution = last === undefined ? '' : attemptIdOf(last.stamp, node);
   const evidence: RunEvidence = {
     run: { state, runStamp, dueMs, atMs, count: 1, execution },
     node,
@@ -163,25 +163,25 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
   }
 }
 
-/** Returns the first execution of a scheduled run if it started late. In a rollout, the others always start later. */
-export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | undefined {
+/** Returns the first attempt of a scheduled run if it started late. In a rollout, the others always start later. */
+export function findLateStart(runs: RunLedger, run: Run): AttemptRecord | undefined {
   if (run.cause !== 'schedule') return undefined;
   const lateFromMs = releasedMsOf(run) + changeLimits.lateNotificationThresholdMs;
-  const isLate = ({ startedAtNs }: ExecutionRecord): boolean => wallMsOf(startedAtNs) > lateFromMs;
+  const isLate = ({ startedAtNs }: AttemptRecord): boolean => wallMsOf(startedAtNs) > lateFromMs;
   // Each start of a rollout asks, and its first attempt usually has the answer.
   let areAllLate = run.attempts.every(isLate);
   visitSeparateAttempts(runs.reads, run, (attempt) => {
     areAllLate &&= isLate(attempt);
     return areAllLate;
   });
-  const [first] = areAllLate ? runs.executionsOf(run) : [];
+  const [first] = areAllLate ? runs.attemptsOfRun(run) : [];
   return first?.attempt === 1 && firstResultOf(first) !== 'lost' && first.node !== noNode ? first : undefined;
 }
 
-export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRecord): Trouble {
+export function troubleOfLateStart(job: JobRecord, run: Run, first: AttemptRecord): Trouble {
   const { runStamp, waitedFor = 'node' } = run;
   const dueMs = releasedMsOf(run);
-  const [atMs, execution] = [wallMsOf(first.startedAtNs), executionId(first.stamp, first.node)];
+  const [atMs, execution] = [wallMsOf(first.startedAtNs), attemptIdOf(first.stamp, first.node)];
   const causes = {
     launch: causeOf('no_server'),
     pool: causeOf('full_pool', { pool: job.pool ?? '' }),

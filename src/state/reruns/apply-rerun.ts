@@ -11,10 +11,10 @@ import { enterRun, settleRun } from '../runs/entrance/enter-run.ts';
 import { checkRun, refusalOf } from '../runs/launch/check-run.ts';
 import { hasTooManyRuns } from '../runs/launch/launch-rules.ts';
 import { forDueTime, repeating } from '../runs/launch/purposes.ts';
+import { notDoneRuns, shortLists } from '../runs/not-done/not-done-reads.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunPurpose } from '../runs/records.ts';
 import { hasTurns } from '../runs/turns/join-line.ts';
-import { shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './further-runs.ts';
@@ -137,7 +137,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
   if (hasTooManyRuns(checked.job)) return refusalOf(name, because('too_many_runs'));
   // The runs of a child are listed under the times at which they started, and not under those of their cycles.
   const listed =
-    checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name, shortLists(ledger.runs.reads, name));
+    checked.job.parentJob === '' ? [] : notDoneRuns(ledger.runs.reads, name, shortLists(ledger.runs.reads, name));
   const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};

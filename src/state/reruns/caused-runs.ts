@@ -8,9 +8,9 @@ import { type ChildStart, inherited, parentBegan, passOn } from '../runs/chains/
 import { followsRepetition } from '../runs/chains/later-steps.ts';
 import { findObstacle } from '../runs/entrance/rules.ts';
 import { withoutRepair } from '../runs/launch/purposes.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
 import type { RunPurpose } from '../runs/records.ts';
 import { requestOfChild } from '../runs/results/close-run.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import { followersIn, followsSuccess } from './followers.ts';
 import type { Planner, RerunPlan } from './plan.ts';
 
@@ -47,7 +47,7 @@ export function* findCausedRuns(
     if (parent === undefined || parent.dependentJobs === null) continue;
     // If the children have already run, only the parts that they still owe follow.
     const starts =
-      findUnrepeated(ledger.reads, parent, purpose)?.wasDone === true
+      findNotDone(ledger.reads, parent, purpose)?.wasDone === true
         ? followersOf(parent, purpose).flatMap(({ blocked }) => (blocked ? { ...blocked, follows: [] } : []))
         : yield* startsAfter(ledger, parent, purpose, nowMs);
     const runs = starts.flatMap((start) => admit(ledger, start, passesPauseOf(start.job), nowMs) ?? []);

@@ -9,6 +9,7 @@ import { parentRunOf } from '../runs/chains/records.ts';
 import { findStep, readSteps, resultsOfStep } from '../runs/chains/step-inputs.ts';
 import { type DueRange, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, isPart, purposeOf, wholeOf } from '../runs/launch/purposes.ts';
+import { notDoneRuns, shortLists } from '../runs/not-done/not-done-reads.ts';
 import { dateOfWork, localTimeOfRun, zoneOfDates } from '../runs/placeholders/fill-run-dates.ts';
 import {
   keyOfRun,
@@ -21,7 +22,6 @@ import {
 } from '../runs/records.ts';
 import { firstAfter } from '../runs/report/due-times.ts';
 import { hadNothingToDo } from '../runs/results/run-results.ts';
-import { shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime } from '../schedules/local-time.ts';
 import { gapAfter, gapBefore } from './past-runs.ts';
 import { workKey } from './triggered-work.ts';
@@ -157,7 +157,7 @@ function storedSteps(
     const follows = results.map((result) => parentRunOf(jobName(parentsOf(job)[result.parent] ?? ''), result));
     steps.push({ purpose: wholeOf(step.purpose), follows, input: undefined });
   }
-  for (const { purpose, follows = [], input } of unrepeatedRuns(state, job.name, shortLists(state, job.name)))
+  for (const { purpose, follows = [], input } of notDoneRuns(state, job.name, shortLists(state, job.name)))
     steps.push({ purpose: wholeOf(purpose), follows, input });
   return steps
     .filter(({ purpose }) => fromMs <= purpose.forMs && purpose.forMs < untilMs)

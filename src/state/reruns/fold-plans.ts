@@ -1,8 +1,8 @@
 import type { JobName } from '../../common/units.ts';
 import { shortHash } from '../problems/causes.ts';
 import { isEarlierWork } from '../runs/launch/purposes.ts';
-import type { PlanSample } from '../runs/unrepeated/long-lists.ts';
-import { beforeTime, findUndonePlan, firstUndonePlans, isPlannedWork } from '../runs/unrepeated/undone-plans.ts';
+import type { PlanSample } from '../runs/not-done/long-lists.ts';
+import { beforeTime, findUndonePlan, firstUndonePlans, isPlannedWork } from '../runs/not-done/undone-plans.ts';
 import { rerunLimits } from './limits.ts';
 import type { PlanSources, RerunPlan } from './plan.ts';
 import type { FurtherRuns } from './records.ts';

@@ -9,11 +9,11 @@ import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
 import { readCycles } from '../runs/chains/cycle-reads.ts';
 import { isSameWork } from '../runs/launch/purposes.ts';
+import { findNotDone, notDoneRuns, shortLists } from '../runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
+import { isPlannedWork } from '../runs/not-done/undone-plans.ts';
 import type { RunParent, WorkRef } from '../runs/records.ts';
 import { keyOfRun } from '../runs/records.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { isPlannedWork } from '../runs/unrepeated/undone-plans.ts';
-import { findUnrepeated, shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 
 /* What a rerun means for the jobs that run after the repeated ones. */
 
@@ -23,7 +23,7 @@ type Reads = Pick<StateReads, 'job' | 'get' | 'scan'>;
 export interface Follower {
   readonly job: JobRecord;
   /** The run that is listed as blocked by this work, if there is one. */
-  readonly blocked: UnrepeatedRun | undefined;
+  readonly blocked: NotDoneRun | undefined;
 }
 
 export const followsSuccess = ({ disabled, after }: JobRecord): boolean => !disabled && after?.on !== 'failure';
@@ -33,8 +33,8 @@ export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) =>
   const textOf = (job: string, { forMs, id }: WorkRef): string => `${job} ${forMs} ${id}`;
   const blockedRuns = oncePerKey((child: JobName) => {
     // The result of a daily parent can block several cycles of a join.
-    const byBlocker = new Map<string, readonly UnrepeatedRun[]>();
-    for (const run of unrepeatedRuns(state, child, shortLists(state, child)))
+    const byBlocker = new Map<string, readonly NotDoneRun[]>();
+    for (const run of notDoneRuns(state, child, shortLists(state, child)))
       for (const key of (run.blockedBy ?? []).map(({ job, work }) => textOf(job, work)))
         byBlocker.set(key, [...(byBlocker.get(key) ?? []), run]);
     return byBlocker;
@@ -47,13 +47,13 @@ export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) =>
     });
 }
 
-function findBlockedPlan(state: Reads, child: JobRecord, parent: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
-  const listed = isPlannedWork(work) ? findUnrepeated(state, child, work) : undefined;
+function findBlockedPlan(state: Reads, child: JobRecord, parent: JobRecord, work: WorkRef): NotDoneRun | undefined {
+  const listed = isPlannedWork(work) ? findNotDone(state, child, work) : undefined;
   return listed?.blockedBy?.some(({ job }) => job === parent.name) ? listed : undefined;
 }
 
 /** Returns a warning if a job with several parents can't start for a blocked cycle, even if the rerun succeeds. */
-export function findLostCycles(state: Reads, job: JobRecord, blocked: readonly UnrepeatedRun[]): string | null {
+export function findLostCycles(state: Reads, job: JobRecord, blocked: readonly NotDoneRun[]): string | null {
   const cycles = readCycles(state, job.name);
   const lost = blocked.filter(
     ({ purpose }) => !cycles.some((cycle) => cycle.blocked !== undefined && isSameWork(cycle.blocked, purpose)),

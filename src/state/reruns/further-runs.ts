@@ -3,10 +3,10 @@ import { type JobName, jobName, type WallNs, wallMsOf } from '../../common/units
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
+import { visitUndonePlans } from '../runs/not-done/undone-plans.ts';
 import { firstPlanDueMs } from '../runs/planned/plan-counts.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { visitUndonePlans } from '../runs/unrepeated/undone-plans.ts';
 import type { StartRerun } from './command-fields.ts';
 import { rerunLimits } from './limits.ts';
 import { stepOfListed } from './listed-step.ts';
@@ -77,10 +77,10 @@ export function startFurtherRuns(ledger: Ledger, before: Rerun, nowNs: WallNs, o
 }
 
 /** Undefined at the end of the list, and if its job was deleted. */
-function nextListed(ledger: Ledger, rerun: Rerun, list: FurtherRuns): UnrepeatedRun | undefined {
+function nextListed(ledger: Ledger, rerun: Rerun, list: FurtherRuns): NotDoneRun | undefined {
   const job = jobOfList(ledger, rerun, list);
   if (ledger.idOf(job) !== list.jobId) return undefined;
-  let next: UnrepeatedRun | undefined;
+  let next: NotDoneRun | undefined;
   visitUndonePlans(ledger.runs.reads, job, list.after, (listed) => {
     if (list.running.includes(listed.purpose.id)) return true;
     if (listed.purpose.forMs <= list.untilMs) next = listed;
@@ -90,7 +90,7 @@ function nextListed(ledger: Ledger, rerun: Rerun, list: FurtherRuns): Unrepeated
 }
 
 interface Turn {
-  readonly listed: UnrepeatedRun;
+  readonly listed: NotDoneRun;
   readonly at: number;
   readonly nowNs: WallNs;
 }

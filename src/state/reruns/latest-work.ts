@@ -5,11 +5,11 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, isEarlierWork, isPart, partOf, purposeOf, repeating, wholeOf } from '../runs/launch/purposes.ts';
+import { latestNotDone } from '../runs/not-done/long-lists.ts';
+import { notDoneOf } from '../runs/not-done/record-of-run.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
 import { absentRuns, type Run, type WorkRef } from '../runs/records.ts';
 import { isTrialRun, type StoredRun } from '../runs/runs.ts';
-import { latestUnrepeated } from '../runs/unrepeated/long-lists.ts';
-import { unrepeatedOf } from '../runs/unrepeated/record-of-run.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { type PastRun, type PastRunSources, pastRunOf } from './past-runs.ts';
 import type { Rerun, RerunStep } from './records.ts';
 import { inputOfStep, isRerunActive } from './reruns.ts';
@@ -25,9 +25,9 @@ interface Piece {
   readonly work: WorkRef;
   /** Oldest first. */
   readonly runs: readonly StoredRun[];
-  readonly listed?: UnrepeatedRun;
+  readonly listed?: NotDoneRun;
   /** Set if a person has stopped it before it started. */
-  readonly unstarted?: UnrepeatedRun;
+  readonly unstarted?: NotDoneRun;
 }
 
 /**
@@ -38,7 +38,7 @@ export function findLatestFailures(
   sources: Sources,
   job: JobRecord,
   isDivided: boolean,
-  unstarted?: UnrepeatedRun,
+  unstarted?: NotDoneRun,
 ): readonly PastRun[] {
   const failures: PastRun[] = [];
   const withLaterWork = new Set<NodeName>();
@@ -68,7 +68,7 @@ const isDroppedRequest = ({ work, runs }: Piece): boolean =>
   work.id !== '' && runs.every(({ result, succeeded }) => result !== null && succeeded === 0);
 
 /** Returns the latest piece first. */
-function readPieces({ state }: Sources, job: JobRecord, request: UnrepeatedRun | undefined): readonly Piece[] {
+function readPieces({ state }: Sources, job: JobRecord, request: NotDoneRun | undefined): readonly Piece[] {
   const pieces = new Map<string, Piece>();
   const pieceOf = (work: WorkRef): Piece => pieces.get(workKey(job.name, work)) ?? { work, runs: [] };
   const add = (work: WorkRef, known: Partial<Piece>): void => {
@@ -78,10 +78,10 @@ function readPieces({ state }: Sources, job: JobRecord, request: UnrepeatedRun |
     const work = purposeOf(run);
     if (work !== null) add(work, { runs: [...pieceOf(work).runs, run] });
   }
-  for (const listed of latestUnrepeated(state, job.name)) add(listed.purpose, { listed });
+  for (const listed of latestNotDone(state, job.name)) add(listed.purpose, { listed });
   for (const run of state.list('runs', absentRuns(job.name)).filter(isDueTime)) {
     const work = forDueTime(run.absence?.toMs ?? run.scheduledAtMs);
-    if (run.reason?.code === 'run_stopped') add(work, { unstarted: unrepeatedOf(run, work, run.endedAtMs) });
+    if (run.reason?.code === 'run_stopped') add(work, { unstarted: notDoneOf(run, work, run.endedAtMs) });
     else if (run.result === 'missed') add(work, {});
   }
   if (request !== undefined) add(request.purpose, { unstarted: request });
@@ -102,7 +102,7 @@ function chosenNodesOf({ runs: [first], listed }: Piece): readonly NodeName[] | 
 }
 
 /** Stopped work is usually not listed as not done. Returns the record that it would have. */
-function findStopped(sources: Sources, job: JobRecord, { runs, unstarted }: Piece): UnrepeatedRun | undefined {
+function findStopped(sources: Sources, job: JobRecord, { runs, unstarted }: Piece): NotDoneRun | undefined {
   const last = runs.at(-1);
   const stopped = last === undefined ? unstarted : recordOfStop(last);
   if (stopped === undefined) return undefined;
@@ -111,14 +111,14 @@ function findStopped(sources: Sources, job: JobRecord, { runs, unstarted }: Piec
   return isRepeated || outcomes.settlementOf(stopped.atMs) !== undefined ? undefined : stopped;
 }
 
-function recordOfStop(run: StoredRun): UnrepeatedRun | undefined {
+function recordOfStop(run: StoredRun): NotDoneRun | undefined {
   const purpose = purposeOf(run);
   if (purpose === null || run.result !== 'stopped' || run.reason?.code === 'cancelled') return undefined;
   const nodes = run.failedNodes ?? (isPart(purpose) ? purpose.nodes : undefined);
-  return { ...unrepeatedOf(run, purpose, run.endedAtMs), state: 'failed', ...(nodes && { nodes }) };
+  return { ...notDoneOf(run, purpose, run.endedAtMs), state: 'failed', ...(nodes && { nodes }) };
 }
 
-function repetitionOf(sources: Sources, job: JobRecord, { listed }: Piece, undone: UnrepeatedRun): PastRun {
+function repetitionOf(sources: Sources, job: JobRecord, { listed }: Piece, undone: NotDoneRun): PastRun {
   const run = pastRunOf(sources, job, undone, { skipsRecovered: false });
   // The entrance turns away the repair of work that isn't listed.
   const whole = wholeOf(listed === undefined ? repeating(run.purpose) : run.purpose);
@@ -132,8 +132,8 @@ function repetitionOf(sources: Sources, job: JobRecord, { listed }: Piece, undon
 export function* readUnstartedRequests(
   state: Pick<StateReads, 'list'>,
   job: JobName,
-): TimeSliced<ReadonlyMap<JobName, UnrepeatedRun>> {
-  const unstarted = new Map<JobName, UnrepeatedRun>();
+): TimeSliced<ReadonlyMap<JobName, NotDoneRun>> {
+  const unstarted = new Map<JobName, NotDoneRun>();
   const requests = state
     .list('reruns')
     .filter(({ kind, jobsPrefix }) => kind === 'nodes' && jobsPrefix.startsWith(instanceName(job, '')));

@@ -1,6 +1,6 @@
 import { repairing } from '../runs/launch/purposes.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
 import type { DueOutcome, RunInput } from '../runs/records.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import type { PlannedStep, RerunCause } from './records.ts';
 
 export const causeOfResult: Readonly<Record<DueOutcome | 'blocked', RerunCause | null>> = {
@@ -16,7 +16,7 @@ export const causeOfResult: Readonly<Record<DueOutcome | 'blocked', RerunCause |
 };
 
 /** Returns the step that repeats work which is listed as not done. */
-export function stepOfListed(run: UnrepeatedRun): Omit<PlannedStep, 'after'> & { readonly cause: RerunCause } {
+export function stepOfListed(run: NotDoneRun): Omit<PlannedStep, 'after'> & { readonly cause: RerunCause } {
   const { job, atMs, state, purpose, runStamp, follows } = run;
   const input = inputToRepeat(run);
   return {
@@ -31,7 +31,7 @@ export function stepOfListed(run: UnrepeatedRun): Omit<PlannedStep, 'after'> & {
 }
 
 /** If work was done, only the nodes on which it has failed afterwards have to do it again. */
-function inputToRepeat({ input, state, wasDone, nodes = [] }: UnrepeatedRun): RunInput | undefined {
+function inputToRepeat({ input, state, wasDone, nodes = [] }: NotDoneRun): RunInput | undefined {
   const [first, ...others] = nodes;
   if (first !== undefined && others.length === 0 && wasDone && state !== 'missed')
     return { params: {}, ...input, node: first };

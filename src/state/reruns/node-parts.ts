@@ -7,9 +7,9 @@ import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/launch/purposes.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
 import type { RunInput } from '../runs/records.ts';
 import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 
 /** A queued run has no target while its node is away. */
 const nodesOf = ({ targets }: RunRequest, input: RunInput | undefined) =>
@@ -42,9 +42,9 @@ export function continueLatestRun(
       ? { purpose: partOf(forRequest(wallMsOf(nowNs), stamp(nowNs), request.key), nodes) }
       : {};
   // In a cluster with a single node, the job runs on one node although its tags would allow more.
-  if (series === undefined && isOnlyNode && ledger.runs.executionsOf(latest).every(({ node }) => node === input?.node))
+  if (series === undefined && isOnlyNode && ledger.runs.attemptsOfRun(latest).every(({ node }) => node === input?.node))
     return {};
-  const listed = findUnrepeated(ledger.runs.reads, job, work);
+  const listed = findNotDone(ledger.runs.reads, job, work);
   const missing = listed?.nodes ?? [];
   // If the job only needs some of the matching nodes, others can take the place of those that are offline.
   const isAll =

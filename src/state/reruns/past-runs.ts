@@ -9,14 +9,14 @@ import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, forRequest, purposeOf, repairing, repeating } from '../runs/launch/purposes.ts';
+import { notDoneParts } from '../runs/not-done/long-lists.ts';
+import { mayBeCounted } from '../runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
 import { previousDueMs } from '../runs/placeholders/fill-run-dates.ts';
 import { isBlocked, isLeftByPause } from '../runs/reasons/reasons.ts';
 import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
 import { isRepetition, isRequestedRun, type StoredRun } from '../runs/runs.ts';
-import { unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { mayBeCounted } from '../runs/unrepeated/unrepeated-reads.ts';
 import { rerunLimits } from './limits.ts';
 import { causeOfResult, stepOfListed } from './listed-step.ts';
 import { readCyclesByTime } from './past-cycles.ts';
@@ -49,7 +49,7 @@ export interface MissedPeriod {
 }
 
 /** A stored job, or a deleted one. */
-export type PastJob = Pick<JobRecord, 'lastDone' | 'unrepeated' | 'openRuns' | 'anchorMs'> &
+export type PastJob = Pick<JobRecord, 'lastDone' | 'notDone' | 'openRuns' | 'anchorMs'> &
   Pick<JobRecord, 'name' | 'parentJob' | 'after' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
 
 /** A run that didn't succeed. */
@@ -57,8 +57,8 @@ export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'
   readonly cause: RerunCause;
   readonly purpose: RunPurpose;
   /** The work of its parents that has to be done first. */
-  readonly blockedBy?: UnrepeatedRun['blockedBy'];
-  readonly listed?: UnrepeatedRun;
+  readonly blockedBy?: NotDoneRun['blockedBy'];
+  readonly listed?: NotDoneRun;
   readonly haveChildrenRun?: true | undefined;
   /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
   readonly isInputLost: boolean;
@@ -86,11 +86,11 @@ export function* readListed(
   state: PastRunSources['state'],
   job: PastJob,
   { fromMs, toMs }: Period,
-): TimeSliced<readonly UnrepeatedRun[]> {
-  if (job.unrepeated === null) return [];
-  const listed: UnrepeatedRun[] = [];
+): TimeSliced<readonly NotDoneRun[]> {
+  if (job.notDone === null) return [];
+  const listed: NotDoneRun[] = [];
   let parts = 0;
-  for (const part of unrepeatedParts(state, job.name)) {
+  for (const part of notDoneParts(state, job.name)) {
     parts += 1;
     listed.push(...part.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs));
     if (parts % PARTS_PER_SLICE === 0) yield;
@@ -106,7 +106,7 @@ export function* findPastRuns(
   sources: PastRunSources,
   job: PastJob,
   request: RerunRequest,
-  known?: readonly UnrepeatedRun[],
+  known?: readonly NotDoneRun[],
 ): TimeSliced<readonly PastRun[]> {
   const listed = known ?? (yield* readListed(sources.state, job, request));
   const wantsSkipped = request.causes.includes('skipped');
@@ -154,7 +154,7 @@ function findPausedCycles(sources: PastRunSources, job: PastJob, request: RerunR
 export function pastRunOf(
   sources: PastRunSources,
   job: PastJob,
-  run: UnrepeatedRun,
+  run: NotDoneRun,
   { skipsRecovered }: Pick<RerunRequest, 'skipsRecovered'>,
 ): PastRun {
   const { purpose, blockedBy, recordedMs, wasDone } = run;
@@ -195,7 +195,7 @@ function findInHistory(
   sources: PastRunSources,
   job: PastJob,
   request: RerunRequest,
-  listed: readonly UnrepeatedRun[],
+  listed: readonly NotDoneRun[],
 ): readonly PastRun[] {
   const { state } = sources;
   const outcomes = new StoredOutcomes(state, job.name, sources.rules);

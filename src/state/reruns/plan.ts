@@ -29,18 +29,18 @@ import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
 import { isEarlierWork, isPart, planKeyOf, purposeOf } from '../runs/launch/purposes.ts';
+import { needsEachNode } from '../runs/not-done/each-node.ts';
+import { findLaterWork, latestForEachNode } from '../runs/not-done/later-work.ts';
+import { findOutdatedReason, mayBeChosen } from '../runs/not-done/latest-only.ts';
+import { findManualSuccess } from '../runs/not-done/manual-success.ts';
+import { findNotDone, isOutstanding, notDoneKey } from '../runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
+import { findUndonePlan } from '../runs/not-done/undone-plans.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
 import { keyOfRun, type RunRef } from '../runs/records.ts';
 import { mayBeHeld } from '../runs/timing/held-work.ts';
-import { needsEachNode } from '../runs/unrepeated/each-node.ts';
-import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.ts';
-import { findOutdatedReason, mayBeChosen } from '../runs/unrepeated/latest-only.ts';
-import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
-import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
-import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { findLaterSteps, findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
 import { onlyClaimsItsSteps } from './held-reruns.ts';
@@ -104,7 +104,7 @@ export interface RerunPlan {
   /** For the job of each step, the jobs that start after it has succeeded, one after the other. */
   readonly triggered: ReadonlyMap<JobName, readonly JobName[]>;
   /** Returns how the work of a step is listed as not done. */
-  readonly listedOf: (step: PlannedStep) => UnrepeatedRun | undefined;
+  readonly listedOf: (step: PlannedStep) => NotDoneRun | undefined;
   /** What users should know before they start the rerun, such as that a job was changed. */
   readonly notes: readonly { readonly job: JobName; readonly message: string }[];
 }
@@ -193,7 +193,7 @@ function* findChosenRun(
   sources: PastRunSources,
   job: JobRecord,
   { atMs, id }: ChosenRun,
-  listed: readonly UnrepeatedRun[],
+  listed: readonly NotDoneRun[],
 ): TimeSliced<readonly PastRun[]> {
   const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
   const atThatTime = listed.filter((run) => run.atMs === atMs);
@@ -207,9 +207,9 @@ function* findChosenRun(
 const LISTED_PER_SLICE = 50;
 
 /** Plans a rerun of listed runs, and of whatever else the jobs that they have blocked are waiting for. */
-export function* planUnrepeated(
+export function* planNotDone(
   given: PlanSources,
-  runsByJob: Iterable<readonly UnrepeatedRun[]>,
+  runsByJob: Iterable<readonly NotDoneRun[]>,
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'listed');
@@ -253,7 +253,7 @@ export function* planLatestFailures(
 /** How the user has selected the runs: by period, one by one, from the list of work that is not done, or by failed nodes. */
 type Selection = 'period' | 'chosen' | 'listed' | 'nodes';
 
-type Blocker = NonNullable<UnrepeatedRun['blockedBy']>[number];
+type Blocker = NonNullable<NotDoneRun['blockedBy']>[number];
 
 /** What a plan does with a run. */
 type Verdict = { readonly type: 'step' } | Omission;
@@ -308,9 +308,9 @@ class PlanDraft {
   readonly #followersOf: ReturnType<typeof followersIn>;
   readonly #steps: PastRun[] = [];
   /** The blocked runs that start by themselves when the steps have succeeded. */
-  readonly #blocked: UnrepeatedRun[] = [];
+  readonly #blocked: NotDoneRun[] = [];
   /** By `workKey`. */
-  readonly #listed = new Map<string, UnrepeatedRun>();
+  readonly #listed = new Map<string, NotDoneRun>();
   /** Warnings about runs that are no steps. A job gets each kind only once. */
   readonly #childNotes = new Map<string, RerunPlan['notes']>();
   readonly #outcomesOf = oncePerKey((job: JobName) => new StoredOutcomes(this.sources.state, job, this.sources.rules));
@@ -345,7 +345,7 @@ class PlanDraft {
     }
   }
 
-  addListed(name: JobName, run: UnrepeatedRun): void {
+  addListed(name: JobName, run: NotDoneRun): void {
     const job = this.#listedJobOf(name);
     if (job === null) return;
     if (mayRun(this.#planner, name)) this.#addRun(job, pastRunOf(this.sources, job, run, { skipsRecovered: false }));
@@ -376,7 +376,7 @@ class PlanDraft {
   }
 
   /** A partly done step is repeated together with the parts that it lacks, after them. */
-  #addPartsAndSteps(job: JobRecord, listed: UnrepeatedRun): void {
+  #addPartsAndSteps(job: JobRecord, listed: NotDoneRun): void {
     const { state } = this.sources;
     if (listed.lacks !== undefined) {
       const message = 'runs a second time, after the parts that it lacked have succeeded';
@@ -459,10 +459,10 @@ class PlanDraft {
     const { state } = this.sources;
     for (const { job: name, work } of blockers) {
       const parent = state.job(name);
-      const run = parent && findUnrepeated(state, parent, work);
+      const run = parent && findNotDone(state, parent, work);
       if (run !== undefined) this.addListed(name, run);
     }
-    const listed = findUnrepeated(state, job, purpose);
+    const listed = findNotDone(state, job, purpose);
     if (listed !== undefined) this.#blocked.push(listed);
   }
 
@@ -576,7 +576,7 @@ class PlanDraft {
       return job && purpose ? this.#followersOf(job, purpose).flatMap(({ blocked }) => blocked ?? []) : [];
     });
     const blocked = [
-      ...new Map([...this.#blocked, ...followers].map((run) => [unrepeatedKey(run.job, run.purpose), run])).values(),
+      ...new Map([...this.#blocked, ...followers].map((run) => [notDoneKey(run.job, run.purpose), run])).values(),
     ];
     const successes = blocked.map(({ job, follows }) => ({
       job,
@@ -676,8 +676,8 @@ function* jobNames(state: PlanSources['state'], prefix: string): Generator<reado
 /**
  * Whether the job may have had problems since the beginning of the period. If not, its history doesn't have to be read.
  */
-const mayHaveRuns = ({ lastError, notesKept, unrepeated }: JobRecord, { fromMs }: RerunRequest): boolean =>
-  notesKept > 0 || unrepeated !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
+const mayHaveRuns = ({ lastError, notesKept, notDone }: JobRecord, { fromMs }: RerunRequest): boolean =>
+  notesKept > 0 || notDone !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
 
 /** Lists the requested runs of deleted jobs among the runs that are left out. Only their due times are still stored. */
 function* addDeletedJobs(
@@ -691,15 +691,15 @@ function* addDeletedJobs(
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
     if (!selectsJob(request.selector, job)) continue;
-    const past = { ...job, openRuns: 0, unrepeated: null, lastDone: null, anchorMs: wallMs(0) };
+    const past = { ...job, openRuns: 0, notDone: null, lastDone: null, anchorMs: wallMs(0) };
     for (const { scheduledAtMs, settled } of yield* findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }
 }
 
 /** Only the application knows what has become of its planned runs between a backup and its restore. */
-function restoredPlans(listed: Iterable<UnrepeatedRun>): RerunPlan['notes'] {
-  const isRestored = ({ reason }: UnrepeatedRun): boolean =>
+function restoredPlans(listed: Iterable<NotDoneRun>): RerunPlan['notes'] {
+  const isRestored = ({ reason }: NotDoneRun): boolean =>
     reason?.code === 'passed_before_restore' || reason?.code === 'open_in_backup';
   const restored = [...listed].filter((run) => isRestored(run) && planKeyOf(run) !== undefined);
   return [...byJob(restored)].map(([job, { length }]) => {

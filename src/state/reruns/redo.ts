@@ -13,17 +13,17 @@ import { findStep, resultsOfStep, stepsWithInput } from '../runs/chains/step-inp
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
 import { isSameWork, purposeOf, repeating } from '../runs/launch/purposes.ts';
+import { isBeforeSuccess } from '../runs/not-done/latest-only.ts';
+import { findNotDone } from '../runs/not-done/not-done-reads.ts';
 import { dateOfWork, localTimeOfRun } from '../runs/placeholders/fill-run-dates.ts';
 import { keyOfRun, type RunParent, type RunPurpose } from '../runs/records.ts';
-import { isBeforeSuccess } from '../runs/unrepeated/latest-only.ts';
-import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { DatedStep, StepSources } from './dated-steps.ts';
 import {
   describePause,
   type LeftOutRuns,
   type Planner,
   type PlanSources,
-  planUnrepeated,
+  planNotDone,
   type RerunPlan,
 } from './plan.ts';
 import type { PlannedStep } from './records.ts';
@@ -60,8 +60,8 @@ export function* planRedo(
     runsOfWork(state, step.job.name, step.purpose).some(({ result }) => result === null),
   );
   if (running !== undefined) return `${running.job.name} is running or waiting for this cycle: wait for it, or stop it`;
-  const listed = findUnrepeated(state, job, work);
-  if (listed !== undefined) return yield* planUnrepeated(sources, [[listed]], planner);
+  const listed = findNotDone(state, job, work);
+  if (listed !== undefined) return yield* planNotDone(sources, [[listed]], planner);
   const error =
     steps.map((step) => findLostInput(state, step)).find((one) => one !== null) ?? findError(job, dated, planner);
   if (error !== null) return error;

@@ -309,7 +309,7 @@ export class RerunLedger {
   }
 
   /**
-   * Records why the run of a step can't start. Users see this reason if the run ends without an execution. Returns false
+   * Records why the run of a step can't start. Users see this reason if the run ends without an attempt. Returns false
    * if the run doesn't belong to a step.
    */
   setReason(run: StepRun | undefined, reason: Reason): boolean {

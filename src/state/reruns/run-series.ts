@@ -1,12 +1,12 @@
 import type { JobRecord } from '../jobs/records.ts';
 import { isPart } from '../runs/launch/purposes.ts';
-import type { ExecutionRecord, Run, RunRef } from '../runs/records.ts';
+import type { AttemptRecord, Run, RunRef } from '../runs/records.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
 
 const hasSeries = ({ rollout }: JobRecord, { input }: Pick<Run, 'input'>): boolean =>
   rollout !== null && input?.node === undefined;
 
-/** Called when an execution begins. A rollout begins a new series, unless it continues one. */
+/** Called when an attempt begins. A rollout begins a new series, unless it continues one. */
 export const withSeries = (job: JobRecord, run: Run): Run =>
   hasSeries(job, run) && run.series === undefined ? { ...run, series: { first: run.runStamp, succeeded: [] } } : run;
 
@@ -14,16 +14,16 @@ export const withSeries = (job: JobRecord, run: Run): Run =>
 export const isWholeRollout = ({ series, runStamp, purpose }: Run): boolean =>
   series?.first === runStamp && !isPart(purpose);
 
-/** Called when an execution has succeeded, or when a lost one is reported as succeeded. */
-export function addSuccess(runs: RunLedger, job: JobRecord, execution: ExecutionRecord): void {
-  if (!hasSeries(job, execution)) return;
-  const { node, state } = execution;
-  const own = runs.get(execution);
-  const ofSeries: RunRef[] = [execution];
+/** Called when an attempt has succeeded, or when a lost one is reported as succeeded. */
+export function addSuccess(runs: RunLedger, job: JobRecord, attempt: AttemptRecord): void {
+  if (!hasSeries(job, attempt)) return;
+  const { node, state } = attempt;
+  const own = runs.get(attempt);
+  const ofSeries: RunRef[] = [attempt];
   // Reruns on failed nodes may have continued the series since.
   const addLater = (run: Run): boolean =>
-    run.series?.first !== (own?.series?.first ?? execution.runStamp) || ofSeries.push(run) > 0;
-  if (state.type === 'corrected') runs.visit(job.name, addLater, execution.runStamp);
+    run.series?.first !== (own?.series?.first ?? attempt.runStamp) || ofSeries.push(run) > 0;
+  if (state.type === 'corrected') runs.visit(job.name, addLater, attempt.runStamp);
   for (const ref of ofSeries)
     runs.change(ref, (run) =>
       run.series === undefined || run.series.succeeded.includes(node)

@@ -14,7 +14,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
-import { resultDetails } from './attempts/execution-result.ts';
+import { resultDetails } from './attempts/attempt-result.ts';
 import { outsideProgress } from './attempts/outside-progress.ts';
 import { closing, holdCause, plannedRun, runInput, runSeries, startPermission, target, workRef } from './records.ts';
 
@@ -177,7 +177,7 @@ export type Finish = Static<typeof finishFields>;
 export const pruneItem = record({
   job,
   /**
-   * Executions that ended before this time, by the clock of the leader, are deleted. If it is null, only executions
+   * Attempts that ended before this time, by the clock of the leader, are deleted. If it is null, only attempts
    * that exceed the retention count are deleted.
    */
   endedBeforeMs: nullable(wallMs),

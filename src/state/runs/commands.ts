@@ -1,8 +1,8 @@
 import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, constant, count, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { auditedParams } from '../access/audit-log.ts';
-import { applyDeleteExecutions } from '../jobs/apply-job.ts';
-import { deleteExecutionsFields } from '../jobs/command-fields.ts';
+import { applyDeleteAttempts } from '../jobs/apply-job.ts';
+import { deleteAttemptsFields } from '../jobs/command-fields.ts';
 import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
@@ -12,8 +12,8 @@ import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
 import { applyStopJob, stopJobFields } from './actions/stop-job.ts';
 import { applyProgress } from './attempts/apply-progress.ts';
+import { levelOfDetails } from './attempts/attempt-result.ts';
 import { applyFinish } from './attempts/end-attempt.ts';
-import { levelOfDetails } from './attempts/execution-result.ts';
 import { applyNoteRunning } from './attempts/late-result.ts';
 import { hostHold, isRefusing } from './calls/refusing-hosts.ts';
 import { applyMarkDone, markDoneFields } from './chains/mark-done.ts';
@@ -37,6 +37,7 @@ import { applyPrune } from './history/retention.ts';
 import { applyDropKeptRuns } from './history/runs-for-undo.ts';
 import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
+import { applyDismiss } from './not-done/apply-dismiss.ts';
 import { applyPlanRun, applySetPlannedRun, applySetPlannedRuns } from './planned/apply-planned-run.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
 import { applyCancelPrefix } from './planned/cancel-prefix.ts';
@@ -44,17 +45,16 @@ import { applyHurryRetries } from './planned/hurry-retries.ts';
 import { applyStartPlannedRuns } from './planned/start-plans.ts';
 import { applySweepPlans } from './planned/sweep-plans.ts';
 import { plannedRun, rollback } from './records.ts';
-import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
 
 export const runCommands = {
   deleteExecutions: command({
     code: 4,
-    fields: deleteExecutionsFields,
+    fields: deleteAttemptsFields,
     purpose: 'deletion',
     jobs: ({ name }) => [name],
     audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'executions_deleted', about: name }),
-    apply: applyDeleteExecutions,
+    apply: applyDeleteAttempts,
   }),
   /** Deletes more of what was kept for a deletion that can no longer be undone. */
   continueFinalDeletion: command({
@@ -104,11 +104,11 @@ export const runCommands = {
     apply: applyAssign,
   }),
   /**
-   * Assigns an execution to the new epoch of its node, if the node was restarted before the execution began (guarantee
+   * Assigns an attempt to the new epoch of its node, if the node was restarted before the attempt began (guarantee
    * P2).
    */
   reassign: command({ code: 9, fields: reassignFields, purpose: 'end', isRequested: false, apply: applyReassign }),
-  /** Records what nodes have reported about executions that run outside of the nodes. */
+  /** Records what nodes have reported about attempts that run outside of the nodes. */
   noteProgress: command({
     code: 88,
     fields: progressFields,
@@ -147,9 +147,9 @@ export const runCommands = {
     isRequested: false,
     apply: applyFinish,
   }),
-  /** Deletes executions that exceed their job's `retention`, at most `executionsPerPrune` per command. */
+  /** Deletes attempts that exceed their job's `retention`, at most `attemptsPerPrune` per command. */
   prune: command({ code: 12, fields: pruneFields, purpose: 'deletion', isRequested: false, apply: applyPrune }),
-  /** Stops an execution, or cancels its pending retry. */
+  /** Stops an attempt, or cancels its pending retry. */
   stop: command({
     code: 14,
     fields: stopFields,

@@ -1,6 +1,6 @@
 export const runLimits = {
   /** Default number of stored executions per job, as in Dkron. */
-  executionsPerJob: 100,
+  attemptsPerJob: 100,
   /** Maximum number of missed and skipped runs stored per job. The oldest are deleted first. */
   notesPerJob: 100,
   /** Number of days for which the outcome of each due time is stored. */
@@ -18,23 +18,23 @@ export const runLimits = {
   latePlanMs: 3_600_000,
   /** Number of days for which the successes and failures of all jobs are counted, as in Dkron. */
   statDays: 365,
-  /** Maximum number of unfinished runs of one job, the same as `executionsPerWorker`. */
+  /** Maximum number of unfinished runs of one job, the same as `attemptsPerWorker`. */
   openRunsPerJob: 16_384,
   /**
-   * Default limit for executions of a job that wait for capacity. It is reached after 17 minutes if the job is due
+   * Default limit for attempts of a job that wait for capacity. It is reached after 17 minutes if the job is due
    * every second.
    */
-  queuedExecutionsPerJob: 1_000,
-  /** Maximum number of attempts per run, including reruns of lost executions. */
+  queuedAttemptsPerJob: 1_000,
+  /** Maximum number of attempts per run, including reruns of lost attempts. */
   attemptsPerRun: 1_000,
   /**
-   * Maximum size of the values that an execution passes to the jobs that follow it, in bytes. They are stored in its
+   * Maximum size of the values that an attempt passes to the jobs that follow it, in bytes. They are stored in its
    * record.
    */
   valuesBytes: 4_096,
   /** Maximum number of missed, skipped, lost or late runs in a list, newest first. Reading more would block the API. */
   listedLaunches: 10_000,
-  /** An execution is listed as late if it started more than this after its due time. */
+  /** An attempt is listed as late if it started more than this after its due time. */
   lateStartThresholdMs: 1_000,
   /** A manual run with `queue` is not done if it hasn't started after this time, in ms. */
   queuedRunMs: 7 * 86_400_000,

@@ -1,9 +1,9 @@
 import { assert } from '../../common/assert.ts';
 import { starterKinds } from '../../common/starters.ts';
 import {
+  type AttemptId,
+  attemptIdOf,
   type Epoch,
-  type ExecutionId,
-  executionId,
   type JobName,
   type NodeName,
   type Stamp,
@@ -34,8 +34,8 @@ import {
 } from '../../encoding/shapes.ts';
 import { runnableJobs } from '../access/records.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
+import { resultDetails } from './attempts/attempt-result.ts';
 import type { AttemptState } from './attempts/attempt-state.ts';
-import { resultDetails } from './attempts/execution-result.ts';
 import { outsideProgress } from './attempts/outside-progress.ts';
 import { runPlan } from './planned/records.ts';
 import { type Reason, reasonShape } from './reasons/reasons.ts';
@@ -162,13 +162,13 @@ export const rollback = record({ untilMs: amount<WallMs>(), stamp: long<Stamp>()
 export type Rollback = Static<typeof rollback>;
 
 /**
- * The node on which an execution will run. `epoch` counts the starts of the node's process. A restarted node rejects
+ * The node on which an attempt will run. `epoch` counts the starts of the node's process. A restarted node rejects
  * work for an earlier epoch.
  */
 export const target = record({
   node: text<NodeName>(),
   epoch: count<Epoch>(),
-  /** Whether the execution has to wait, because the node can't start it now. */
+  /** Whether the attempt has to wait, because the node can't start it now. */
   waits: later(constant(true), undefined, false),
   /** Set if it waits because the node has no free connection to this host. */
   host: later(text()),
@@ -240,11 +240,11 @@ export type StoredOrigin = Static<typeof storedOrigin>;
 
 export const causes = ['schedule', 'manual', 'parent'] as const;
 export type Cause = (typeof causes)[number];
-/** Why an execution is stopped: a client requested it, or a newer run replaces it. */
+/** Why an attempt is stopped: a client requested it, or a newer run replaces it. */
 export const stopReason = oneOf('request', 'replaced');
 export type StopReason = Static<typeof stopReason>;
-export const executionStates = ['running', 'success', 'failed', 'lost'] as const;
-export type ExecutionState = (typeof executionStates)[number];
+export const attemptStateNames = ['running', 'success', 'failed', 'lost'] as const;
+export type AttemptStateName = (typeof attemptStateNames)[number];
 
 const {
   values,
@@ -283,19 +283,19 @@ export const storedAttempt = record({
   scheduledAtMs: amount<WallMs>(),
   cause: oneOf(...causes),
   /**
-   * When the execution started, by the clock of its node. Until the execution has finished, this is the time at which
-   * the execution was assigned to the node, by the clock of the leader.
+   * When the attempt started, by the clock of its node. Until the attempt has finished, this is the time at which
+   * the attempt was assigned to the node, by the clock of the leader.
    */
   startedAtNs: long<WallNs>(),
-  /** When the execution finished. 0 while it is running. */
+  /** When the attempt finished. 0 while it is running. */
   finishedAtNs: long<WallNs>(),
-  outcome: oneOf(...executionStates),
+  outcome: oneOf(...attemptStateNames),
   /** Number of output bytes that are stored, and number of earlier bytes that were dropped. */
   outputBytes: amount(),
   droppedBytes: amount(),
   /** The actual result, if it was reported after another one had been recorded. */
   late: nullable(oneOf('success', 'failed')),
-  /** Why the execution was stopped, or null if it wasn't. Stopped executions aren't retried. */
+  /** Why the attempt was stopped, or null if it wasn't. Stopped attempts aren't retried. */
   stop: later(stopReason, null),
   /**
    * Whether the job's history was deleted during the execution. The execution is then hidden until it finishes, as in
@@ -311,20 +311,20 @@ export const storedAttempt = record({
   measured,
   /** Undefined for scheduled runs, and if it isn't known, for example because the run began in an earlier release. */
   startedBy: later(startedBy),
-  /** The name of the user or token that has requested to stop the execution. Undefined if it isn't known. */
+  /** The name of the user or token that has requested to stop the attempt. Undefined if it isn't known. */
   stoppedBy: later(text()),
   /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
   nodeCounts: later(record({ succeeded: count(), failed: amount() })),
   /**
-   * The name that the job had when the execution began. Undefined if the job wasn't renamed since. The output is stored
+   * The name that the job had when the attempt began. Undefined if the job wasn't renamed since. The output is stored
    * under this name, so that a renamed job keeps gigabytes of output without copying them.
    */
   startedAs: later(text<JobName>()),
   pod,
-  /** Only while an execution runs outside of the nodes: what its node has reported about it. */
+  /** Only while an attempt runs outside of the nodes: what its node has reported about it. */
   progress: later(outsideProgress),
   /** The attempt that this one repeats, on whatever node. Undefined for first attempts. */
-  repeats: later(text<ExecutionId>()),
+  repeats: later(text<AttemptId>()),
   /** The output, unless it is so long that it is in the table `outputs`. */
   shortOutput: later(bytes),
   hadNothingToDo,
@@ -345,7 +345,7 @@ export type StoredState = Pick<
 >;
 
 /** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
-export type ExecutionRecord = Omit<Static<typeof storedAttempt>, 'nodeCounts' | keyof StoredState> & {
+export type AttemptRecord = Omit<Static<typeof storedAttempt>, 'nodeCounts' | keyof StoredState> & {
   readonly state: AttemptState;
 };
 
@@ -503,7 +503,7 @@ export interface Run extends StaticFields<typeof rareRunFields> {
   readonly failed: number;
   readonly lost: number;
   /** The attempts that began with the run, sorted by node. If there are many, the others are in the table `attempts`. */
-  readonly attempts: readonly ExecutionRecord[];
+  readonly attempts: readonly AttemptRecord[];
 }
 
 export type EndedRun = Run & { readonly result: DueOutcome };
@@ -558,7 +558,7 @@ export const unplacedWork = record({
   /** What the attempt waits for, in addition to its due time. Null if it only waits for its due time. */
   waits: nullable(workWait),
   /** The attempt that this one repeats. Undefined for first attempts. */
-  repeats: later(text<ExecutionId>()),
+  repeats: later(text<AttemptId>()),
   /** Whether this is the part of a run on each matching node that only `node` can do, and that waits for it. */
   isPart: later(flag),
   /** Whether the part belongs to a run that has ended without it. It waits for the rest of the job's `catchup` window. */
@@ -594,7 +594,7 @@ export function noteOf({ job, scheduledAtMs: fromMs, result, absence, reason, st
 }
 
 /** Keys of records that belong to a job: its name, NUL, and a unique suffix. */
-export const executionKey = (job: JobName, at: Stamp, node: NodeName): string => `${job}\0${executionId(at, node)}`;
+export const keyOfAttempt = (job: JobName, at: Stamp, node: NodeName): string => `${job}\0${attemptIdOf(at, node)}`;
 export const workKey = (job: JobName, at: Stamp): string => `${job}\0${at}`;
 
 /**
@@ -612,9 +612,9 @@ export const keyOfRunsSince = (job: JobName, dueMs: number): string =>
 
 export const absentRuns = (job: JobName): string => `${job}\0n\0`;
 export const keyOfRun = (job: JobName, runStamp: Stamp): string => `${job}\0r\0${runStamp}`;
-/** Key of an execution's output. */
-export const outputKey = ({ job, startedAs = job, stamp, node }: ExecutionRecord): string =>
-  executionKey(startedAs, stamp, node);
+/** Key of an attempt's output. */
+export const outputKey = ({ job, startedAs = job, stamp, node }: AttemptRecord): string =>
+  keyOfAttempt(startedAs, stamp, node);
 
 /** Identifies a planned run. */
 export const plannedRunRef = record({

@@ -1,12 +1,12 @@
 import { describeStarter, isAdverbial, type Starter } from '../../common/starters.ts';
 import { idOfStamp, type Stamp, stamp, stampOfText, type WallMs } from '../../common/units.ts';
-import type { ExecutionRecord, Run, RunInput, RunResult, StartedBy } from './records.ts';
+import type { AttemptRecord, Run, RunInput, RunResult, StartedBy } from './records.ts';
 
 /** A run that has begun, with all its stored attempts. */
 export interface StoredRun extends Run {
   readonly result: RunResult | null;
   /** In the order in which they began. Without those that are hidden, because the job's history was deleted. */
-  readonly executions: readonly ExecutionRecord[];
+  readonly executions: readonly AttemptRecord[];
 }
 
 /** The ID of a run in texts and URLs. */

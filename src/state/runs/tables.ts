@@ -23,11 +23,11 @@ import { dayLines } from './days/records.ts';
 import { attemptDay } from './history/attempt-counts.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { nodeRow, nodeTotals } from './node-rows/records.ts';
+import { notDoneRun, undoneTotals } from './not-done/records.ts';
+import { backedUpWork, finalDeletion } from './not-done/saved-records.ts';
 import { planTables } from './planned/tables.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
-import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
-import { undoneTotals, unrepeatedRun } from './unrepeated/records.ts';
-import { backedUpWork, finalDeletion } from './unrepeated/saved-records.ts';
+import { attemptCodec, decodeRun, encodeRun } from './storage/run-codec.ts';
 
 const ofDeletedJobs = notInBackups("a backup doesn't contain deleted jobs");
 
@@ -35,7 +35,7 @@ export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
   runs: table(102, { encode: encodeRun, decode: decodeRun }, inBackups),
   /** The attempts that aren't in the record of their run: those that began later, and those on further nodes. */
-  attempts: table(3, executionCodec, inBackups),
+  attempts: table(3, attemptCodec, inBackups),
   /** The queue of attempts that can't start yet. */
   work: table(107, withChecksum(fields(unplacedWork)), unfinishedWork),
   /** See long-rewinds.ts. Keys: the permanent ID of the job. */
@@ -71,10 +71,10 @@ export const runTables = {
     fields(runKeyEntry),
     notInBackups('a key only protects a client that repeats a request to the same cluster'),
   ),
-  /** Keys: see `unrepeatedKey`. */
-  unrepeated: table(115, fields(unrepeatedRun), inBackups),
+  /** Keys: see `notDoneKey`. */
+  notDone: table(115, fields(notDoneRun), inBackups),
   /** The same for planned runs, and their totals. See undone-plans.ts. */
-  undonePlans: table(207, fields(unrepeatedRun), inBackups),
+  undonePlans: table(207, fields(notDoneRun), inBackups),
   undoneTotals: table(208, fields(undoneTotals), derivedData),
   undoneTimes: table(209, field(count()), derivedData),
   /** Keys: the job and the node. */
@@ -103,7 +103,7 @@ export const runTables = {
   /** The runs of deleted jobs; see runs-for-undo.ts. Keys: the job, and otherwise those of the original tables. */
   jobsForUndo: table(150, fields(record({ jobId: text(), ageMs: nullable(count()) })), ofDeletedJobs),
   runsForUndo: table(151, { encode: encodeRun, decode: decodeRun }, ofDeletedJobs),
-  attemptsForUndo: table(152, executionCodec, ofDeletedJobs),
+  attemptsForUndo: table(152, attemptCodec, ofDeletedJobs),
   historyForUndo: unhashed(153, fields(historyRecord), ofDeletedJobs),
   daysForUndo: unhashed(154, field(dayLines), ofDeletedJobs),
   /** Keys: the time at which an attempt expires, and its key. The value is that key. */

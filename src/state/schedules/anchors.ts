@@ -5,7 +5,7 @@ import { isActive } from '../jobs/job-schedule.ts';
 import type { JobDefinition, JobRecord } from '../jobs/records.ts';
 import { isUpgradingFrom013, type RuleSource } from '../machine/command-levels.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { deletedWorkOf } from '../runs/unrepeated/saved-records.ts';
+import { deletedWorkOf } from '../runs/not-done/saved-records.ts';
 
 /** A shorter delay doesn't justify an interval that begins at another time than people expect. */
 const NOTICEABLE_DELAY_MS = 3_600_000;

@@ -9,10 +9,10 @@ import { childrenOf } from '../runs/chains/after.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
+import { dropNotDone } from '../runs/not-done/not-done-ledger.ts';
+import { shortLists } from '../runs/not-done/not-done-reads.ts';
 import { noteOf, type Run } from '../runs/records.ts';
-import { visitExecutions } from '../runs/storage/attempt-reads.ts';
-import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
-import { shortLists } from '../runs/unrepeated/unrepeated-reads.ts';
+import { visitAttemptsOfJob } from '../runs/storage/attempt-reads.ts';
 import { isIntervalAhead, isLongRewind, isMissedAhead, lacksNotes } from './clock-ahead.ts';
 import type { RewindClock, RewindItem } from './command-fields.ts';
 import { restartInterval } from './interval-after-end.ts';
@@ -113,7 +113,7 @@ function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): voi
     for (const { problem, affected } of ledger.problems.ofJob(job.name))
       if (kindOf(problem.cause) === 'outage' && affected.sinceMs > nowMs)
         ledger.problems.discard(problem.id, job.name, nowMs);
-    dropUnrepeated(
+    dropNotDone(
       ledger,
       job.name,
       shortLists(ledger.runs.reads, job.name),
@@ -153,14 +153,14 @@ function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
   };
   ledger.runs.visit(job.name, look);
   let attemptsAhead = 0;
-  visitExecutions(ledger.reads, job.name, ({ scheduledAtMs }) => {
+  visitAttemptsOfJob(ledger.reads, job.name, ({ scheduledAtMs }) => {
     attemptsAhead += Number(scheduledAtMs > nowMs);
     return true;
   });
   // Retention keeps some older attempts, such as failed ones, while it deletes those after them.
-  if (attemptsAhead >= runLimits.executionsPerJob && job.retention === null) reachesBack = false;
+  if (attemptsAhead >= runLimits.attemptsPerJob && job.retention === null) reachesBack = false;
   const dropsSome =
-    job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
+    job.attemptsKept >= (job.retention?.count ?? runLimits.attemptsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };
 }
 

@@ -26,7 +26,7 @@ export interface PlannedChain {
 const MINUTE_MS = 60_000;
 
 /**
- * Counts for how many ms executions are active in each minute, summed over the executions. Adding a run takes the same
+ * Counts for how many ms attempts are active in each minute, summed over the attempts. Adding a run takes the same
  * time, however long it is.
  */
 class ActiveTimes {
@@ -56,7 +56,7 @@ class ActiveTimes {
   }
 }
 
-/** In each minute from `from` to before `to`, executions are active for a total of `ms`. */
+/** In each minute from `from` to before `to`, attempts are active for a total of `ms`. */
 interface Activity {
   readonly from: number;
   readonly to: number;
@@ -82,12 +82,12 @@ function activity({ durationMs, nodes }: JobDemand, afterMs: number, [minute, ti
   ].filter(({ ms }) => ms > 0);
 }
 
-/** The average number of executions in each minute. */
+/** The average number of attempts in each minute. */
 export interface ExpectedLoad {
   readonly executions: Float64Array;
-  /** The active executions by the place of their jobs. */
+  /** The active attempts by the place of their jobs. */
   readonly places: ReadonlyMap<string, Float64Array>;
-  /** `waiting`: the executions that are due, but exceed the size of the pool. */
+  /** `waiting`: the attempts that are due, but exceed the size of the pool. */
   readonly pools: ReadonlyMap<string, { readonly active: Float64Array; readonly waiting: Float64Array }>;
 }
 
@@ -191,7 +191,7 @@ export function* spreadChains(
   window: number,
 ): Generator<void, readonly number[]> {
   // Whole numbers, so that rounding errors don't make one of two equal times look better.
-  const active = others.map((executions) => Math.round(executions * MINUTE_MS));
+  const active = others.map((attempts) => Math.round(attempts * MINUTE_MS));
   const weightOf = ({ jobs }: PlannedChain): number =>
     jobs.reduce((sum, { durationMs, nodes }) => sum + durationMs * nodes, 0);
   // Long runs are placed first, because short ones fit into the gaps between them.

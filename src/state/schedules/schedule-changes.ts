@@ -82,7 +82,7 @@ export function plannerInput(
 
 /** Whether the scheduler needs this change, for schedules or for retention. */
 export function isScheduleChange(change: Change): boolean {
-  if (change.type === 'executionEnded') return change.hasSurplus || change.hasRetentionAge;
+  if (change.type === 'attemptEnded') return change.hasSurplus || change.hasRetentionAge;
   return (
     change.type === 'timezoneSet' ||
     change.type === 'pauseChanged' ||

@@ -25,7 +25,7 @@ export interface StartedRuns {
   readonly earlier: ReadonlySet<string>;
 }
 
-/** Returns the active runs of these jobs and their instances. `listed` has running executions before waiting ones. */
+/** Returns the active runs of these jobs and their instances. `listed` has running attempts before waiting ones. */
 export function activeRunsIn(listed: readonly ListedRun[], jobs: readonly string[]): readonly ActiveRun[] {
   const wanted = new Set(jobs);
   const runs = new Map<string, ActiveRun>();

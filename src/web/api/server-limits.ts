@@ -5,7 +5,7 @@
 export const acknowledgementCharacters = 500;
 export const bulkChangeNames = 10_000;
 export const catchupCap = 100;
-export const executionsPerJob = 100;
+export const attemptsPerJob = 100;
 export const leaseMs = 20_000;
 export const leaseGraceMs = 10_000;
 export const listedLaunches = 10_000;

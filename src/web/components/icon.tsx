@@ -90,7 +90,7 @@ const drawings = {
   ),
   missed: <circle cx="8" cy="8" r="6" strokeDasharray="2.4 2.31" />,
   waiting: <path d="M4 2h8M4 14h8M5 2c0 3.5 6 3.5 6 6s-6 2.5-6 6M11 2c0 3.5-6 3.5-6 6s6 2.5 6 6" />,
-  unrepeated: (
+  notDone: (
     <path d="M4 2.5h8a1.5 1.5 0 0 1 1.5 1.5v8a1.5 1.5 0 0 1-1.5 1.5H4A1.5 1.5 0 0 1 2.5 12V4A1.5 1.5 0 0 1 4 2.5zM8 5v3.5M8 10.9v.1" />
   ),
   blocked: (

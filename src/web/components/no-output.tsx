@@ -20,7 +20,7 @@ export function NoOutput({ job, output: { page, error }, isRunning, startedMs }:
   const nowMs = useNow(1_000);
   if (page !== null && page.lines.length > 0) return null;
   if (isRunning && nowMs - startedMs > PATIENCE_MS) return <NoOutputYet job={job} />;
-  // While the execution is running, its node may not have sent any output yet.
+  // While the attempt is running, its node may not have sent any output yet.
   if (isRunning) return null;
   if (page === null)
     return error === null ? null : (

@@ -12,7 +12,7 @@ import { Icon } from './icon.tsx';
 import { createQuestion } from './question.ts';
 
 interface ActiveRun {
-  /** ID of the execution or, if it still waits, of the run. */
+  /** ID of the attempt or, if it still waits, of the run. */
   readonly id: string;
   /** ID of the run, if the caller knows it. */
   readonly run?: string;

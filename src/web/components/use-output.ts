@@ -31,11 +31,11 @@ export interface LoadedOutput {
 }
 
 /**
- * Loads the lines of an output that the user wants to see, and new ones while the execution is running. The component
- * must have a `key`, so that it isn't reused for another execution.
+ * Loads the lines of an output that the user wants to see, and new ones while the attempt is running. The component
+ * must have a `key`, so that it isn't reused for another attempt.
  */
-export function useOutput(job: string, execution: string, isRunning: boolean): LoadedOutput & { loader: OutputLoader } {
-  const [loader] = useState(() => new OutputLoader(job, execution));
+export function useOutput(job: string, attempt: string, isRunning: boolean): LoadedOutput & { loader: OutputLoader } {
+  const [loader] = useState(() => new OutputLoader(job, attempt));
   const output = useSyncExternalStore(loader.watch, loader.read);
   const isVisible = useSyncExternalStore(watchVisibility, () => document.visibilityState === 'visible');
   useEffect(() => (isRunning && isVisible ? loader.listen() : undefined), [loader, isRunning, isVisible]);
@@ -202,7 +202,7 @@ function joined(known: OutputPage | null, page: OutputPage, direction: 'up' | 'd
 }
 
 /**
- * Calls `arrived` whenever a running execution has written output after the first `from` bytes, and once when it has
+ * Calls `arrived` whenever a running attempt has written output after the first `from` bytes, and once when it has
  * ended.
  */
 async function awaitOutput(

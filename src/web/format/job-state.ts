@@ -61,7 +61,7 @@ const shownVerdicts: Readonly<Record<NonNullable<ListedJob['verdict']>, StateNam
   unaccounted: 'lost',
   failed: 'failed',
   lost: 'lost',
-  partly_done: 'unrepeated',
+  partly_done: 'notDone',
   overdue: 'late',
   missed: 'missed',
   blocked: 'blocked',
@@ -110,8 +110,7 @@ export const definingJob = (name: string): string => jobOfInstance(jobName(name)
 export const activityPath = (job: string): string => `/activity?job=${encodeURIComponent(definingJob(job))}`;
 
 /** Returns the path of a run's page. */
-export const runPath = (job: string, execution: string): string =>
-  `${jobPath(job)}/runs/${encodeURIComponent(execution)}`;
+export const runPath = (job: string, attempt: string): string => `${jobPath(job)}/runs/${encodeURIComponent(attempt)}`;
 
 /** Returns the path of a planned run's page. It works before the run starts, and after its attempts were deleted. */
 export const plannedRunPath = (job: string, key: string): string =>

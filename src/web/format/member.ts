@@ -26,7 +26,7 @@ export function memberState(node: Member, isRefusing: boolean): readonly [word: 
   return [titleOfStatus(statusOf(node)), looks[statusOf(node)] ?? 'disabled'];
 }
 
-/** Returns the maximum number of concurrent executions on the node. Null if there is no limit. */
+/** Returns the maximum number of concurrent attempts on the node. Null if there is no limit. */
 export function capacityOf({ Tags }: Member): number | null {
   const most = Number(Tags.max_executions ?? '');
   return most > 0 ? most : null;

@@ -7,7 +7,7 @@ function stateOf({ phase, result }: PlannedRun): StateName {
   if (phase === 'running') return phase;
   if (phase === 'settled') return result === 'succeeded' ? result : 'skipped';
   if (phase !== 'not_done') return 'waiting';
-  return result === undefined ? 'unrepeated' : shownRunStates[result];
+  return result === undefined ? 'notDone' : shownRunStates[result];
 }
 
 /** Returns the icon and the words for the phase of a planned run. */

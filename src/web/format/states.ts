@@ -1,4 +1,4 @@
-/** Texts for the states of jobs, runs and executions. */
+/** Texts for the states of jobs, runs and attempts. */
 export const stateWords = {
   running: 'Running',
   succeeded: 'Succeeded',
@@ -10,7 +10,7 @@ export const stateWords = {
   lost: 'Lost',
   missed: 'Missed',
   blocked: 'Blocked',
-  unrepeated: 'Not done',
+  notDone: 'Not done',
   late: 'Late',
   waiting: 'Waiting',
   skipped: 'Skipped',

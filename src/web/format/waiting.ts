@@ -6,7 +6,7 @@ import { capital } from './formats.ts';
 import type { StateName } from './states.ts';
 import { timeOfDay } from './time-of-day.ts';
 
-/** Describes what an execution is waiting for. */
+/** Describes what an attempt is waiting for. */
 export function waitingSentence(execution: WaitingExecution): string {
   const { reason, waits_for: code, attempt, attempts, due_at: at, node_name: node, starts_at: startsAt } = execution;
   if (attempts !== undefined) return nextAttemptWords({ attempt, attempts, at });

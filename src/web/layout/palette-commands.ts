@@ -88,7 +88,7 @@ function pagesOf(go: Go): readonly Command[] {
     page('Jobs', 'jobs', '/jobs'),
     page('Problems', 'problems', '/problems', { also: 'acknowledge outage' }),
     page('Runs', 'runs', '/runs'),
-    page('Work that is not done', 'unrepeated', '/jobs?work=not_repeated', { also: 'rerun' }),
+    page('Work that is not done', 'notDone', '/jobs?work=not_repeated', { also: 'rerun' }),
     page('Activity: undo changes, reruns and audit log', 'undo', '/activity', { also: 'restore history' }),
     page('Schedule', 'schedule', '/schedule'),
     page('Move jobs', 'schedule', '/schedule?plan=true', { kind: 'Action' }),
@@ -162,7 +162,7 @@ function useJobCommands(text: string, go: Go): Findings & { readonly others: rea
 }
 
 function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[] {
-  const { name, disabled, not_repeated: unrepeated, runs: [latest] = [] } = job;
+  const { name, disabled, not_repeated: notDone, runs: [latest] = [] } = job;
   const action = (words: string, icon: IconName, run: () => unknown): Command => ({
     words,
     kind: 'Action',
@@ -174,8 +174,8 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
   return [
     allows(job, 'run') && action(`Run ${name} now`, 'run', () => runAfterAsking(name).then(renew)),
     allows(job, 'rerun') &&
-      unrepeated !== undefined &&
-      action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun),
+      notDone !== undefined &&
+      action(`Rerun ${countText(notDone, 'run')} of ${name}…`, 'notDone', rerun),
     allows(job, 'stop') &&
       latest?.state === 'running' &&
       action(`Stop ${name}…`, 'stopped', () =>
@@ -188,7 +188,7 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
   ].filter((one) => one !== false);
 }
 
-/** Finds a run by its ID, or by that of its first execution. */
+/** Finds a run by its ID, or by that of its first attempt. */
 function useRunCommand(search: string, go: Go): Findings {
   const [, run] = /^(?:run\s+)?(\d{19})(?:-\S+)?$/.exec(search) ?? [];
   const { data, isPending } = useQuery({
@@ -201,8 +201,8 @@ function useRunCommand(search: string, go: Go): Findings {
   if (data === undefined) return { commands: [], isOld: run !== undefined && isPending };
   const { job, scheduled_at: at, attempts } = data;
   const ids = attempts.flatMap((one) => ('id' in one ? one.id : []));
-  const execution = ids.find((id) => search.endsWith(id)) ?? ids.at(-1);
-  const path = execution === undefined ? whyPath(job, at) : runPath(job, execution);
+  const attempt = ids.find((id) => search.endsWith(id)) ?? ids.at(-1);
+  const path = attempt === undefined ? whyPath(job, at) : runPath(job, attempt);
   return { commands: [{ words: `Run ${run} of ${job}`, kind: 'Run', icon: 'runs', run: go(path) }], isOld: false };
 }
 

@@ -11,7 +11,7 @@ export interface ShownJob {
   readonly next: string;
 }
 
-export interface ShownExecution {
+export interface ShownAttempt {
   readonly id: string;
   readonly job_name: string;
   readonly node_name: string;
@@ -26,7 +26,7 @@ export interface ShownExecution {
 
 const zeroTime = '0001-01-01T00:00:00Z';
 
-export const isRunning = (execution: ShownExecution): boolean => execution.finished_at === zeroTime;
+export const isRunning = (attempt: ShownAttempt): boolean => attempt.finished_at === zeroTime;
 
 /** Sends API requests to a node, and checks that the responses are as expected. */
 export class DkronClient {
@@ -67,22 +67,22 @@ export class DkronClient {
     ]);
   }
 
-  /** Returns the executions of a job, oldest first. */
-  async executions(name: string): Promise<ShownExecution[]> {
+  /** Returns the attempts of a job, oldest first. */
+  async executions(name: string): Promise<ShownAttempt[]> {
     const path = `/v1/jobs/${name}/executions?_sort=started_at&_order=ASC`;
     const answer = await this.#node.request({ method: 'GET', path });
     expect(answer.status, `GET executions of ${name}`).toBe(200);
     const exact = answer.text.replaceAll(/"group":(\d+)/g, '"group":"$1"');
-    return JSON.parse(exact) as ShownExecution[];
+    return JSON.parse(exact) as ShownAttempt[];
   }
 
-  /** Waits until `wanted` returns true for the executions of a job, and returns them. */
-  async untilExecutions(
+  /** Waits until `wanted` returns true for the attempts of a job, and returns them. */
+  async untilAttempts(
     name: string,
     what: string,
-    wanted: (executions: readonly ShownExecution[]) => boolean,
-  ): Promise<ShownExecution[]> {
-    let seen: ShownExecution[] = [];
+    wanted: (attempts: readonly ShownAttempt[]) => boolean,
+  ): Promise<ShownAttempt[]> {
+    let seen: ShownAttempt[] = [];
     return await waitUntil(
       async () => {
         seen = await this.executions(name);
@@ -92,22 +92,22 @@ export class DkronClient {
     );
   }
 
-  /** Waits until at least `count` executions have ended. */
-  async untilEnded(name: string, count: number): Promise<ShownExecution[]> {
-    return await this.untilExecutions(
+  /** Waits until at least `count` attempts have ended. */
+  async untilEnded(name: string, count: number): Promise<ShownAttempt[]> {
+    return await this.untilAttempts(
       name,
       `${count} have ended`,
-      (executions) => executions.filter((execution) => !isRunning(execution)).length >= count,
+      (attempts) => attempts.filter((attempt) => !isRunning(attempt)).length >= count,
     );
   }
 
   /**
-   * Stops all executions and deletes all jobs, so that most tests can use the node like a new one. Jobs with children
+   * Stops all attempts and deletes all jobs, so that most tests can use the node like a new one. Jobs with children
    * can only be deleted after these, so the requests are repeated until no job is left.
    */
   async deleteAll(): Promise<void> {
     const isBare = async (): Promise<boolean> => {
-      // Executions must be stopped separately, because they continue when their job is deleted.
+      // Attempts must be stopped separately, because they continue when their job is deleted.
       for (const { id, job_name: job } of await this.#busy())
         await this.#node.request({ method: 'POST', path: `/v1/jobs/${encodeURIComponent(job)}/executions/${id}/stop` });
       const names = await this.jobNames();
@@ -119,7 +119,7 @@ export class DkronClient {
     await waitUntil(isBare, { what: 'all jobs are deleted and no execution is running', deadlineMs: 60_000 });
   }
 
-  async #busy(): Promise<readonly ShownExecution[]> {
+  async #busy(): Promise<readonly ShownAttempt[]> {
     return JSON.parse((await this.#node.request({ method: 'GET', path: '/v1/busy' })).text);
   }
 }

@@ -63,7 +63,7 @@ export async function startJob(server: NodeProcess, node: string, command: strin
   return name;
 }
 
-/** Waits for the end of a job, and returns the success and the output of each of its executions. */
+/** Waits for the end of a job, and returns the success and the output of each of its attempts. */
 export const resultsOf = async (server: NodeProcess, job: string): Promise<unknown> =>
   (await new DkronClient(server).untilEnded(job, 1)).map(({ success, output }) => [success, output]);
 

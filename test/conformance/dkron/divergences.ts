@@ -24,14 +24,14 @@ const text = 'text/plain; charset=utf-8';
 const concurrencySentence =
   'Job validation failed: invalid concurrency policy value, use "allow", "forbid", "replace" or "queue".';
 
-const execution = (job: string): string =>
+const attempt = (job: string): string =>
   `[{"id":"1795244775748752194-n0","job_name":"${job}","started_at":"2026-11-21T07:06:15.748752194Z",` +
   `"finished_at":"2026-11-21T07:06:15.751892486Z","success":true,"output":"hi\\n","node_name":"n0",` +
   `"group":1795244775746971265,"attempt":1,"output_truncated":false}]`;
 
 /**
  * Recorded cases in which an HTTP job got a response, with the status of this response. Carillon adds the status to the
- * execution.
+ * attempt.
  */
 const responseStatuses = [
   ['http-2.3', 200],
@@ -98,8 +98,8 @@ export const divergencesOf = (recordings: readonly Recording[]): Divergence[] =>
   { id: 'shell-24.3', reason: 'by design', answer: { response: inTheShell(recorded(recordings, 'shell-24.3')) } },
   { id: 'validate-10.0', reason: 'by design', answer: { response: concurrencySentence } },
   { id: 'validate-30.0', reason: 'by design', answer: { response: concurrencySentence } },
-  { id: 'wipe-0.9', reason: 'corrected', answer: { total: '1', response: execution('pre-x') } },
-  { id: 'wipe-0.10', reason: 'corrected', answer: { total: '1', response: execution('prefix') } },
+  { id: 'wipe-0.9', reason: 'corrected', answer: { total: '1', response: attempt('pre-x') } },
+  { id: 'wipe-0.10', reason: 'corrected', answer: { total: '1', response: attempt('prefix') } },
 ];
 
 /** Adds the key that `/health` has since Dkron 4.1, also where this response is the output of a job. */

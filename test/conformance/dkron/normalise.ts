@@ -74,7 +74,7 @@ const serfCounters =
 const uuid = '[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}';
 
 const rules = (fixed: FixedInstants): Rule[] => [
-  // The number in an execution ID, which is also part of the names of log files. The node's name after it is preserved.
+  // The number in an attempt ID, which is also part of the names of log files. The node's name after it is preserved.
   { pattern: /(?<![\d])(?<value>\d{19})(?=-[a-z])/dg, replace: (value, seen) => `<execution ${seen.of('id', value)}>` },
   { pattern: member('group', '\\d{19}'), replace: (value, seen) => `<group ${seen.of('group', value)}>` },
   { pattern: member('id', uuid), replace: () => '<member>' },

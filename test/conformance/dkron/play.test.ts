@@ -14,7 +14,7 @@ const steps = new Map(
   recordings.flatMap((recording) => recording.steps.filter(isRequest).map((step) => [step.id, step] as const)),
 );
 
-/** Returns the recorded responses, but with other execution IDs. The fake server doesn't run any jobs. */
+/** Returns the recorded responses, but with other attempt IDs. The fake server doesn't run any jobs. */
 function answer(request: http.IncomingMessage, response: http.ServerResponse): void {
   request.resume();
   const step = steps.get(String(request.headers[stepHeader] ?? ''));

@@ -88,12 +88,12 @@ class CasePlay {
     await waitUntil(
       async () => {
         const busy = JSON.parse((await this.#get('/v1/busy')).response) as { job_name: string }[];
-        if (busy.some((execution) => execution.job_name === job)) return false;
+        if (busy.some((attempt) => attempt.job_name === job)) return false;
         const list = await this.#get(`/v1/jobs/${job}/executions?output_size_limit=0`);
-        // An ephemeral job is deleted after its first success, together with its executions.
+        // An ephemeral job is deleted after its first success, together with its attempts.
         if (list.status === 404) return true;
-        const executions = JSON.parse(list.response) as { finished_at: string }[];
-        return executions.every((execution) => execution.finished_at !== '0001-01-01T00:00:00Z');
+        const attempts = JSON.parse(list.response) as { finished_at: string }[];
+        return attempts.every((attempt) => attempt.finished_at !== '0001-01-01T00:00:00Z');
       },
       { what: `job ${job} is idle` },
     );

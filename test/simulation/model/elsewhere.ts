@@ -1,4 +1,4 @@
-import { type ExecutionId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
+import { type AttemptId, jobName, nodeOf, stampOf, wallNsOf } from '../../../src/common/units.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { Process } from './history.ts';
@@ -100,7 +100,7 @@ export class Elsewhere {
   /** Does the work of a call that was accepted. The simulation has no signing keys, so the result bypasses its URL. */
   runAccepted(process: Process, runMs: number, fails: boolean): void {
     const { fleet, later, nameOf, scenario } = this.#world;
-    const [id, error] = [process.id as ExecutionId, 'exit status 1'];
+    const [id, error] = [process.id as AttemptId, 'exit status 1'];
     const output = Buffer.from(outputOf(scenario, process, fails));
     const report = fails
       ? ({

@@ -20,7 +20,7 @@ export interface Message {
   /** Whether it adds that the job has succeeded since. */
   readonly isOver: boolean;
   readonly text: string;
-  /** Only webhooks name the problem, the execution, and the stamp of its run. */
+  /** Only webhooks name the problem, the attempt, and the stamp of its run. */
   readonly problem?: string;
   readonly execution?: string;
   readonly group?: string;

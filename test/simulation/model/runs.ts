@@ -96,7 +96,7 @@ export function purposeOfCycle(job: Job, inputs: readonly Run[]): Purpose {
   return { job, work, forMs, order: '', inputs, isRequested };
 }
 
-/** Whether executions of the job can wait for capacity. */
+/** Whether attempts of the job can wait for capacity. */
 export const hasLimit = (job: Job): boolean => (job.pool ?? job.max_executions ?? job.rollout) !== undefined;
 
 /** Returns the last attempt on each node of a run. */

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
+import type { AttemptRequest } from '../../../src/state/jobs/executors.ts';
 import { watchCommitted } from '../support/committed-log.ts';
 import { complaining } from '../support/etcd-storm.ts';
 import { Fleet } from '../support/fleet.ts';
@@ -216,7 +216,7 @@ class World {
   }
 
   /** Decides what a command does, and records it. */
-  #begin({ node: { name: node } }: OneNode, request: ExecutionRequest) {
+  #begin({ node: { name: node } }: OneNode, request: AttemptRequest) {
     const { executionId: id, attempt, config, params, parents = [] } = request;
     const { id: run = '', cause = 'manual' } = request.run ?? {};
     const [job = '', trial] = (config.command ?? '').split(' ');

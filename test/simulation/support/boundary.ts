@@ -29,7 +29,7 @@ const warmUpMs = 8_900;
  */
 const windowMs = 3_400;
 /**
- * Interval at which a client creates a job, runs one manually, and stops an execution. These three requests are a third
+ * Interval at which a client creates a job, runs one manually, and stops an attempt. These three requests are a third
  * of the interval apart.
  */
 const clientMs = 480;

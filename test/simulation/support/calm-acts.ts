@@ -6,7 +6,7 @@ import { jobName } from '../../../src/common/units.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
 import { tableKey } from '../../../src/state/machine/keys.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { CaughtUp } from './caught-up.ts';
@@ -55,7 +55,7 @@ export class CalmActs {
 
   /**
    * Crashes `processor` while it handles an output, and then `dispatcher` while it waits for `processor` and hasn't
-   * reported the end of the execution yet.
+   * reported the end of the attempt yet.
    */
   crashWithEnds(): void {
     this.#untilProcessing();
@@ -68,7 +68,7 @@ export class CalmActs {
     this.#simulation.runFor(2 * processingMs);
   }
 
-  /** Runs until an execution has ended on its machine, and its output is still being processed. Returns its ID. */
+  /** Runs until an attempt has ended on its machine, and its output is still being processed. Returns its ID. */
   #untilProcessing(): string {
     const { machine } = this.#under;
     const ended = (): string[] =>
@@ -84,7 +84,7 @@ export class CalmActs {
     return found;
   }
 
-  /** P4: a stopping node waits for executions that end in time. P1: it launches nothing in the meantime. */
+  /** P4: a stopping node waits for attempts that end in time. P1: it launches nothing in the meantime. */
   drain(): void {
     const { node, machine } = this.#under;
     const ending = machine.endingWithin(drainMs - drainMarginMs);
@@ -122,7 +122,7 @@ export class CalmActs {
   }
 
   /**
-   * P4: if a node has seen the end of an execution, it still knows it after a crash, even if nobody had confirmed it
+   * P4: if a node has seen the end of an attempt, it still knows it after a crash, even if nobody had confirmed it
    * yet.
    */
   #checkEndKept(id: string): void {
@@ -132,13 +132,13 @@ export class CalmActs {
     this.#tally.count('P4: known end not forgotten in a crash');
   }
 
-  #recordOf(job: string, id: string): ExecutionRecord | undefined {
+  #recordOf(job: string, id: string): AttemptRecord | undefined {
     const records = this.#under.read()?.executions(jobName(job));
     return records?.find(({ stamp, node }) => `${stamp}-${node}` === id);
   }
 
   /**
-   * P1: after a clock that was ahead has been corrected, runs start on time again. Only for a node without an execution
+   * P1: after a clock that was ahead has been corrected, runs start on time again. Only for a node without an attempt
    * limit, because there no launch has to wait.
    */
   leap(setClockBy: (byMs: number) => void): void {

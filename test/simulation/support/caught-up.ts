@@ -73,7 +73,7 @@ export class CaughtUp {
     for (const [index, atMs] of dueMs.entries()) {
       const wanted = expected(atMs, dueMs.length - 1 - index);
       const isLaunched = launched.has(atMs);
-      // If the node has an execution limit, a launch may have to wait for capacity.
+      // If the node has an attempt limit, a launch may have to wait for capacity.
       if (wanted === null || wanted === isLaunched || (wanted && this.#under.maxExecutions > 0)) continue;
       expect.fail(
         `P1: ${name} was due at ${atMs}, while the node was down, and was ${isLaunched ? '' : 'not '}launched`,

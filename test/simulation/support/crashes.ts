@@ -5,7 +5,7 @@ import { drawActor, type FaultyActor, type Tally } from './tally.ts';
 import { countUnderWay } from './under-way.ts';
 
 const longestDownMs = 5_000;
-/** Before a node stops, it waits for its executions, and for the requests that wait for their end. */
+/** Before a node stops, it waits for its attempts, and for the requests that wait for their end. */
 export const stoppedWithinMs = 30_000;
 /** If an actor hasn't sent enough messages by then, it crashes anyway. */
 const longestLeftMs = 100;
@@ -17,7 +17,7 @@ const mostPosts = 3;
 
 /** Crashes the machine, the node's process or its threads, whatever they are doing. */
 export class Crashes {
-  /** Executions that ran when their node crashed. */
+  /** Attempts that ran when their node crashed. */
   readonly interrupted = new Set<string>();
   readonly #under: OneNode;
   readonly #random: Prng;

@@ -11,7 +11,7 @@ const decided: ReadonlySet<string> = new Set(
     'type code id job name to start work note how before isCorrection isRetried isMoved hasSurplus parent',
     'stamp runStamp node epoch attempt cause scheduledAtMs dueAtMs reason waits for sinceMs stop outcome result',
     'kind fromMs toMs count status successCount errorCount failuresInRow disabled quarantine highWaterMs',
-    'openRuns runsWaiting executionsKept executionsRunning executionsWaiting executionsWaitingForNode notesKept',
+    'openRuns runsWaiting attemptsKept attemptsRunning attemptsWaiting attemptsWaitingForNode notesKept',
     'parentEnds recordedAhead effectiveFromMs scheduleRevision dependentJobs params',
     'total succeeded failed cancelled endedAtMs',
   ].flatMap((line) => line.split(' ')),

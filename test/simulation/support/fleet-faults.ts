@@ -11,9 +11,9 @@ const restartedAfterMs = 1_000;
 const longestCutMs = 6_000;
 const longestSlowMs = 300;
 const longestPauseMs = 6_000;
-/** Longer than the lease for the executions of a node. */
+/** Longer than the lease for the attempts of a node. */
 const longPauseMs = 40_000;
-/** After a pause, a node needs this time to stop the executions that should have ended. */
+/** After a pause, a node needs this time to stop the attempts that should have ended. */
 const wakingMs = 2_000;
 const longestLeapMs = 8_000;
 /** Longer than the lease of a leader. */
@@ -340,7 +340,7 @@ export class FleetFaults {
     under.node.freeze(forMs);
   }
 
-  /** Starts a node again after it has ended. A stopping node first waits for its executions. */
+  /** Starts a node again after it has ended. A stopping node first waits for its attempts. */
   #startLater({ node }: OneNode, afterMs = this.#random.below(longestDownMs)): void {
     const { starts } = node;
     const start = (): void => {

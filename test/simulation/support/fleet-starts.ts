@@ -1,5 +1,5 @@
-import type { ExecutionId, JobName } from '../../../src/common/units.ts';
-import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
+import type { AttemptId, JobName } from '../../../src/common/units.ts';
+import type { AttemptRequest } from '../../../src/state/jobs/executors.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { exclusiveJobs } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
@@ -15,10 +15,10 @@ export class FleetStarts {
   /** Names of the jobs that have a schedule. Two launches of a child job can be due at the same time. */
   readonly #scheduled: ReadonlySet<string>;
   readonly #begun = new Map<string, string>();
-  /** Names of jobs by execution ID. */
+  /** Names of jobs by attempt ID. */
   readonly #jobs = new Map<string, string>();
   readonly #exclusive: ReadonlySet<string> = new Set(exclusiveJobs);
-  /** Whether a node is paused or has just woken up. Executions that should have ended may still be running there. */
+  /** Whether a node is paused or has just woken up. Attempts that should have ended may still be running there. */
   readonly #isPaused: (node: OneNode) => boolean;
 
   constructor(nodes: readonly OneNode[], scheduled: ReadonlySet<string>, isPaused: (node: OneNode) => boolean) {
@@ -28,7 +28,7 @@ export class FleetStarts {
     for (const node of nodes) node.machine.onBegin = (request) => this.#began(node, request);
   }
 
-  /** Returns how often the execution was started on all nodes together. */
+  /** Returns how often the attempt was started on all nodes together. */
   startsOf(executionId: string): number {
     return this.#nodes.reduce((sum, { machine }) => sum + machine.startsOf(executionId), 0);
   }
@@ -37,9 +37,9 @@ export class FleetStarts {
     return this.#nodes.flatMap(({ machine }) => machine.begunOf(jobName));
   }
 
-  /** Whether one of these executions belongs to `slow`, the longest job whose runs must not overlap. */
-  runsAlone(executions: readonly string[]): boolean {
-    return executions.some((id) => this.#jobs.get(id) === 'slow');
+  /** Whether one of these attempts belongs to `slow`, the longest job whose runs must not overlap. */
+  runsAlone(attempts: readonly string[]): boolean {
+    return attempts.some((id) => this.#jobs.get(id) === 'slow');
   }
 
   get running(): readonly string[] {
@@ -59,10 +59,10 @@ export class FleetStarts {
     }
   }
 
-  /** P2, P4: an execution is only started once, and not after the servers have recorded its end. */
+  /** P2, P4: an attempt is only started once, and not after the servers have recorded its end. */
   #checkOpen({ node }: OneNode, executionId: string, jobName: string): void {
     if (this.startsOf(executionId) > 1) this.wrong.push(`P2: ${executionId} of ${jobName} began again on ${node.name}`);
-    const records = this.#nodes.map((other) => other.read()?.execution(jobName as JobName, executionId as ExecutionId));
+    const records = this.#nodes.map((other) => other.read()?.execution(jobName as JobName, executionId as AttemptId));
     const ended = records.find((record) => record !== undefined && record.state.result !== 'running');
     if (ended !== undefined)
       this.wrong.push(
@@ -70,7 +70,7 @@ export class FleetStarts {
       );
   }
 
-  #began(under: OneNode, { executionId, jobName, scheduledAtMs, attempt }: ExecutionRequest): void {
+  #began(under: OneNode, { executionId, jobName, scheduledAtMs, attempt }: AttemptRequest): void {
     this.#jobs.set(executionId, jobName);
     this.#checkAlone(under, executionId, jobName);
     this.#checkOpen(under, executionId, jobName);

@@ -31,7 +31,7 @@ const stormMs = 60_000;
 const beginningMs = 1_000;
 const fewestLeaderChanges = 2;
 const longestDownMs = 4_000;
-/** After the chaos, one node is silent for so long that its executions are recorded as lost. */
+/** After the chaos, one node is silent for so long that its attempts are recorded as lost. */
 const silentMs = 45_000;
 const calmMs = 15_000;
 /** Without faults, each due time is recorded within this time. */

@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run, RunNote } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Run, RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import { isSuccessStopped } from './result-invariants.ts';
 import type { Tally } from './tally.ts';
@@ -208,17 +208,17 @@ const endedLaunches = (reader: StateReader, { job, executions }: JobHistory): re
 };
 
 /** Returns the last attempts of a launch. */
-const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly ExecutionRecord[] => {
+const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly AttemptRecord[] => {
   const own = executions.filter((one) => one.runStamp === runStamp);
   return own.filter(({ attempt }) => !own.some((one) => one.attempt === attempt + 1));
 };
 
-function isMatching({ after }: JobRecord, last: readonly ExecutionRecord[]): boolean {
+function isMatching({ after }: JobRecord, last: readonly AttemptRecord[]): boolean {
   const hasSucceeded = last.every(({ state }) => state.result === 'success') && !last.some(isSuccessStopped);
   // A run that was stopped or replaced has neither succeeded nor failed, unless an earlier attempt had failed.
   if (after?.on === 'failure') return last.some(isOwnFailure);
   return after?.on === 'end' || hasSucceeded;
 }
 
-const isOwnFailure = ({ state, stop, attempt }: ExecutionRecord): boolean =>
+const isOwnFailure = ({ state, stop, attempt }: AttemptRecord): boolean =>
   state.result !== 'success' && (stop === null || attempt > 1);

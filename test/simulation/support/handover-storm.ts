@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
-import { type ExecutionId, jobName } from '../../../src/common/units.ts';
+import { type AttemptId, jobName } from '../../../src/common/units.ts';
 import { Fleet, type FleetShape } from './fleet.ts';
 import { drawOne } from './fleet-faults.ts';
 import { FleetStarts } from './fleet-starts.ts';
@@ -59,7 +59,7 @@ export class HandoverScene {
     return this.fleet
       .awaitLeader()
       .read()
-      ?.execution(jobName(job), id as ExecutionId)?.state.result;
+      ?.execution(jobName(job), id as AttemptId)?.state.result;
   }
 
   /** Returns the body of the leader's response. */

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import { limits } from '../../../actors/executor/core/tracked-executions.ts';
+import { limits } from '../../../actors/executor/core/tracked-attempts.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
-import { executionId } from '../../../src/common/units.ts';
+import { attemptIdOf } from '../../../src/common/units.ts';
 import { revokedError } from '../../../src/state/outputs/outputs.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { exclusiveJobs } from './jobs.ts';
@@ -92,10 +92,10 @@ export class Hangs {
   }
 
   /**
-   * P4: the executions of a hung executor are recorded as lost when its lease expires. Their actual result is recorded
+   * P4: the attempts of a hung executor are recorded as lost when its lease expires. Their actual result is recorded
    * later.
    */
-  #seeItsWorkLost(open: readonly ExecutionRecord[]): void {
+  #seeItsWorkLost(open: readonly AttemptRecord[]): void {
     this.#simulation.runFor(promised.givenUpAfterMs + recordedMs);
     const lost = open.flatMap((record) => this.#again(record)).filter((one) => firstResultOf(one) === 'lost');
     expect(open.filter((record) => this.#again(record)[0]?.state.result === 'running')).toEqual([]);
@@ -111,19 +111,19 @@ export class Hangs {
     }
   }
 
-  /** P3: without a leader, a node stops executions that must not overlap before the leader gives them up. */
+  /** P3: without a leader, a node stops attempts that must not overlap before the leader gives them up. */
   #seeNothingLeftAlone(alone: readonly string[]): void {
     this.#simulation.runFor(promised.leaseMs + promised.leaseStopMs);
     expect(this.#under.machine.running.filter((id) => alone.includes(id))).toEqual([]);
     this.#simulation.runFor(longMs - promised.leaseMs + recordedMs);
-    const ended = this.#executions().filter((record) => alone.includes(executionId(record.stamp, record.node)));
+    const ended = this.#attempts().filter((record) => alone.includes(attemptIdOf(record.stamp, record.node)));
     const revoked = ended.filter((record) => this.#outputOf(record).includes(revokedError));
     for (const { state } of revoked) expect(firstResultOf({ state })).toBe('failed');
     this.#tally.count('P3: execution terminated by a node without a leader', revoked.length);
   }
 
   /** P4: while the leader hangs, no lease expires. A node asks the leader before it stops anything. */
-  #seeNothingLost(open: readonly ExecutionRecord[]): void {
+  #seeNothingLost(open: readonly AttemptRecord[]): void {
     this.#simulation.runFor(longMs + recordedMs);
     for (const record of open) {
       expect(this.#outputOf(record)).not.toContain(revokedError);
@@ -131,8 +131,8 @@ export class Hangs {
     }
   }
 
-  /** P4: the watchdog terminates the thread. Its next incarnation handles the executions that are left. */
-  #seeItRestarted(actor: string, open: readonly ExecutionRecord[]): void {
+  /** P4: the watchdog terminates the thread. Its next incarnation handles the attempts that are left. */
+  #seeItRestarted(actor: string, open: readonly AttemptRecord[]): void {
     this.#simulation.runFor(hangMs + recordedMs);
     const killed = this.#under.node.events.some(
       (event) => event.type === 'actorKilled' && event.actor === actor && event.missed === 'answer',
@@ -147,23 +147,23 @@ export class Hangs {
     }
   }
 
-  #open(): ExecutionRecord[] {
-    const open: ExecutionRecord[] = [];
-    this.#under.read()?.eachOpenExecution((record) => open.push(record));
+  #open(): AttemptRecord[] {
+    const open: AttemptRecord[] = [];
+    this.#under.read()?.eachOpenAttempt((record) => open.push(record));
     return open;
   }
 
-  #executions(): ExecutionRecord[] {
+  #attempts(): AttemptRecord[] {
     const reader = this.#under.read();
     return exclusiveJobs.flatMap((name) => [...(reader?.executions(name) ?? [])]);
   }
 
-  #again({ job, stamp, node }: ExecutionRecord): ExecutionRecord[] {
-    const record = this.#under.read()?.execution(job, executionId(stamp, node));
+  #again({ job, stamp, node }: AttemptRecord): AttemptRecord[] {
+    const record = this.#under.read()?.execution(job, attemptIdOf(stamp, node));
     return record === undefined ? [] : [record];
   }
 
-  #outputOf(record: ExecutionRecord): string {
+  #outputOf(record: AttemptRecord): string {
     return new TextDecoder().decode(this.#under.read()?.output(record));
   }
 

@@ -73,7 +73,7 @@ export const lasting: readonly SubmittedJob[] = [
 export const exclusiveJobs = lasting.filter(({ concurrency }) => concurrency !== 'allow').map(({ name }) => name);
 
 /**
- * Jobs that only store some of their latest executions. Some runs overlap, so that more of them end than are stored.
+ * Jobs that only store some of their latest attempts. Some runs overlap, so that more of them end than are stored.
  */
 export const retained: readonly SubmittedJob[] = [
   job('brief', { schedule: '@every 1s', retention: { count: 3, age: null } }, { run_ms: '2500', output: 'hi' }),

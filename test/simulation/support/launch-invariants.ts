@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import { forgetful, lasting, windowMsOfHurried } from './jobs.ts';
 import type { JobHistory } from './mirror.ts';
@@ -50,7 +50,7 @@ export const historyOf = (reader: StateReader, job: JobRecord): JobHistory => ({
 export function checkJob(history: JobHistory, parent: JobRecord | undefined, options: CheckOptions): void {
   const { job, executions } = history;
   if (forgetfulNames.has(job.name)) return;
-  if (executions.length >= (job.retention?.count ?? promised.executionsPerJob))
+  if (executions.length >= (job.retention?.count ?? promised.attemptsPerJob))
     expect.fail(`${job.name} has run too often to be checked: old executions may have been deleted`);
   checkOneLaunchPerDueTime(history, options.deletedUntil?.(job.name));
   checkEveryDueTime(history, options);
@@ -71,12 +71,12 @@ export function workOf(reader: StateReader, name: JobName): UnplacedWork[] {
 }
 
 /** Returns the groups of scheduled launches for each due time. */
-const launchesAt = (executions: readonly ExecutionRecord[]): Map<number, Set<bigint>> => {
+const launchesAt = (attempts: readonly AttemptRecord[]): Map<number, Set<bigint>> => {
   const launches = new Map<number, Set<bigint>>();
-  for (const execution of executions) {
-    if (execution.cause !== 'schedule') continue;
-    const groups = launches.get(execution.scheduledAtMs) ?? new Set<bigint>();
-    launches.set(execution.scheduledAtMs, groups.add(execution.runStamp));
+  for (const attempt of attempts) {
+    if (attempt.cause !== 'schedule') continue;
+    const groups = launches.get(attempt.scheduledAtMs) ?? new Set<bigint>();
+    launches.set(attempt.scheduledAtMs, groups.add(attempt.runStamp));
   }
   return launches;
 };
@@ -89,14 +89,14 @@ const launchesAt = (executions: readonly ExecutionRecord[]): Map<number, Set<big
  * was set back in the meantime, the new job is due at the same time again.
  */
 function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, deletedUntil?: Stamp): void {
-  const executions = deletedUntil === undefined ? all : all.filter(({ runStamp }) => runStamp > deletedUntil);
-  for (const [dueMs, groups] of launchesAt(executions)) {
+  const attempts = deletedUntil === undefined ? all : all.filter(({ runStamp }) => runStamp > deletedUntil);
+  for (const [dueMs, groups] of launchesAt(attempts)) {
     if (groups.size > 1) expect.fail(`${groups.size} launches of ${job.name} at ${dueMs}`);
     const isOfDueTime = ({ fromMs, toMs, reason }: RunNote): boolean =>
       fromMs <= dueMs && dueMs <= toMs && reason.request === undefined;
     const beside = notes.filter(isOfDueTime);
     if (beside.length === 0) continue;
-    const hasFailed = executions.some(
+    const hasFailed = attempts.some(
       ({ scheduledAtMs, state }) =>
         scheduledAtMs === dueMs && (firstResultOf({ state }) === 'failed' || firstResultOf({ state }) === 'lost'),
     );
@@ -151,7 +151,7 @@ function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
   }
 }
 
-/** P2: an execution is started at most once, and the attempts of a launch are numbered consecutively. */
+/** P2: an attempt is started at most once, and the attempts of a launch are numbered consecutively. */
 function checkStarts({ job, executions }: JobHistory, { machine, tally }: CheckOptions): void {
   const attempts = new Map<bigint, number[]>();
   for (const { stamp, node, runStamp, attempt, state } of executions) {
@@ -171,26 +171,26 @@ function checkStarts({ job, executions }: JobHistory, { machine, tally }: CheckO
 }
 
 /** P4: a failed attempt is retried as often as the job requires. A lost one is only repeated if the job allows this. */
-function checkAttempts(job: JobRecord, executions: readonly ExecutionRecord[]): void {
+function checkAttempts(job: JobRecord, attempts: readonly AttemptRecord[]): void {
   if (!lastingNames.has(job.name)) return;
-  for (const { runStamp, attempt } of executions) {
+  for (const { runStamp, attempt } of attempts) {
     if (attempt === 1) continue;
-    const before = executions.find((one) => one.runStamp === runStamp && one.attempt === attempt - 1);
+    const before = attempts.find((one) => one.runStamp === runStamp && one.attempt === attempt - 1);
     const mayFollow =
       (before && firstResultOf(before)) === 'lost'
         ? job.onLost === 'rerun'
         : (before && firstResultOf(before)) === 'failed';
-    const isAskedFor = mayFollow && attempt <= job.retries + 1 + lostBefore(executions, runStamp);
+    const isAskedFor = mayFollow && attempt <= job.retries + 1 + lostBefore(attempts, runStamp);
     if (!isAskedFor) expect.fail(`${job.name}: attempt ${attempt} of ${runStamp}`);
   }
 }
 
-const lostBefore = (executions: readonly ExecutionRecord[], runStamp: bigint): number =>
-  executions.filter((one) => one.runStamp === runStamp && firstResultOf(one) === 'lost').length;
+const lostBefore = (attempts: readonly AttemptRecord[], runStamp: bigint): number =>
+  attempts.filter((one) => one.runStamp === runStamp && firstResultOf(one) === 'lost').length;
 
 /**
  * P3: if the launches of a job must not overlap, no launch by its schedule or its parent starts while another one runs
- * on the machine. Manual runs may overlap. If a job has `max_executions`, no more executions are running or only wait
+ * on the machine. Manual runs may overlap. If a job has `max_executions`, no more attempts are running or only wait
  * for capacity on their node.
  */
 function checkOverlaps(history: JobHistory, { machine, tally }: CheckOptions): void {
@@ -198,7 +198,7 @@ function checkOverlaps(history: JobHistory, { machine, tally }: CheckOptions): v
   const { maxExecutions, concurrency } = job;
   if (maxExecutions !== null) checkTurns(history, tally);
   const isExclusive = concurrency !== 'allow';
-  const openOrForNode = job.executionsRunning + job.executionsWaitingForNode;
+  const openOrForNode = job.attemptsRunning + job.attemptsWaitingForNode;
   if (maxExecutions !== null && openOrForNode > maxExecutions)
     expect.fail(`${openOrForNode} executions of ${job.name} run or wait for a node, not ${maxExecutions}`);
   if (!isExclusive) return;
@@ -232,7 +232,7 @@ function checkTurns({ job, executions, work }: JobHistory, tally: Tally): void {
     ({ reason, waits, dueAtMs }) => reason === 'start' && waits?.for === 'job' && waits.sinceMs === dueAtMs,
   );
   if (first === undefined) return;
-  // If a launch didn't have to wait, it has the same stamp as its first execution.
+  // If a launch didn't have to wait, it has the same stamp as its first attempt.
   // So does a planned run, which takes its place in the queue by its due time, even if it began after a clock was set back.
   const overtaking = executions.find(
     ({ stamp, runStamp, startedBy, scheduledAtMs }) =>
@@ -267,19 +267,19 @@ function windowMsOf({ name, catchup }: JobRecord): number {
 
 const becauseOfOthers: ReadonlySet<ReasonCode> = new Set(['overlap', 'queue_limit']);
 
-/** Checks that waiting launches and executions are counted correctly and don't exceed their limits. */
+/** Checks that waiting launches and attempts are counted correctly and don't exceed their limits. */
 function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally): void {
   const count = (...causes: WaitCause[]): number =>
     work.filter(({ waits }) => waits !== null && causes.includes(waits.for)).length;
   checkCount(job, 'launches that wait', job.runsWaiting, count('queue', 'replace'));
-  checkCount(job, 'executions that wait', job.executionsWaiting, count('job'));
-  checkCount(job, 'executions that wait for a node', job.executionsWaitingForNode, count('node'));
+  checkCount(job, 'executions that wait', job.attemptsWaiting, count('job'));
+  checkCount(job, 'executions that wait for a node', job.attemptsWaitingForNode, count('node'));
   if (count('replace') > 1) expect.fail(`${count('replace')} launches of ${job.name} wait to replace others`);
   // A manual run always gets its turn.
   const queued = work.filter(({ waits, cause }) => waits?.for === 'queue' && cause !== 'manual').length;
   if (queued > (job.queueLimit ?? 1)) expect.fail(`${queued} launches of ${job.name} wait in the queue`);
   const running = executions.filter(({ state }) => state.result === 'running').length;
-  checkCount(job, 'executions that run', job.executionsRunning, running);
+  checkCount(job, 'executions that run', job.attemptsRunning, running);
   tally.count('launch that waited in a queue', count('queue'));
   tally.count('launch that waited to replace another one', count('replace'));
   tally.count('execution that waited for max_executions', count('job'));
@@ -294,7 +294,7 @@ function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally
  */
 function checkCounters({ job, executions }: JobHistory): void {
   const count = (outcomes: readonly string[]): number =>
-    executions.filter((execution) => outcomes.includes(firstResultOf(execution))).length;
+    executions.filter((attempt) => outcomes.includes(firstResultOf(attempt))).length;
   const corrected = executions.filter(({ state }) => state.type === 'corrected' && state.result === 'success').length;
   checkCount(job, 'successes', job.successCount, count(['success']) + corrected);
   checkCount(job, 'errors', job.errorCount, count(['failed', 'lost']));
@@ -310,7 +310,7 @@ function checkCount(job: JobRecord, what: string, counted: number, found: number
 
 /** A child has at most one launch per success of its parent. */
 function checkChains({ job, executions }: JobHistory, parent: JobRecord, tally: Tally): void {
-  const launches = new Set(executions.map((execution) => execution.runStamp)).size;
+  const launches = new Set(executions.map((attempt) => attempt.runStamp)).size;
   if (launches > parent.successCount)
     expect.fail(
       `${launches} launches of ${job.name}, child of ${parent.name}, which succeeded ${parent.successCount} times`,

@@ -16,17 +16,17 @@ export interface LossOptions {
 const interrupted = /was running when its node was restarted/;
 
 /**
- * P2: an execution is only recorded as lost if it ran or may have run. If it never began, there are only three possible
+ * P2: an attempt is only recorded as lost if it ran or may have run. If it never began, there are only three possible
  * reasons: its start was already in the journal, its node was silent for the duration of its lease, or the machine
  * crashed after the launch was committed, which may have damaged the journal.
  */
 export function checkLosses({ job, executions }: JobHistory, { under, diedAtMs, tally }: LossOptions): void {
-  for (const execution of executions) {
-    const { state, stamp, node } = execution;
+  for (const attempt of executions) {
+    const { state, stamp, node } = attempt;
     if (firstResultOf({ state }) !== 'lost' || Number(stamp / 1_000_000n) <= diedAtMs) continue;
     tally.count('P2: lost execution that may have run');
     if (under.machine.startsOf(`${stamp}-${node}`) > 0) continue;
-    const output = Buffer.from(under.read()?.output(execution) ?? new Uint8Array()).toString();
+    const output = Buffer.from(under.read()?.output(attempt) ?? new Uint8Array()).toString();
     if (lostLease.test(output) || interrupted.test(output)) continue;
     expect.fail(`P2: ${stamp}-${node} of ${job.name} never began, but is recorded as lost: ${output}`);
   }

@@ -27,7 +27,7 @@ export class Memory {
   /** For each disabled job, its latest launch. */
   readonly #latestLaunches = new Map<string, Stamp>();
   #lastOnceMs = 0;
-  /** Executions that were still running when their stop request was seen. */
+  /** Attempts that were still running when their stop request was seen. */
   readonly #stopped = new Set<string>();
   readonly #machine: SimulatedMachine;
   readonly #dueTimes: DueTimes;
@@ -96,7 +96,7 @@ export class Memory {
     this.#tally.count('P1: no run due from before a job was enabled');
   }
 
-  /** P4: an execution that ended because of a stop request is not a success, whatever it reports. */
+  /** P4: an attempt that ended because of a stop request is not a success, whatever it reports. */
   #checkStopped({ job, executions }: JobHistory): void {
     const { cutShort } = this.#machine;
     for (const { stamp, node, state, stop } of executions) {

@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { keyText } from '../../../src/state/machine/keys.ts';
 import { type RecordOf, type Table, tables } from '../../../src/state/machine/tables.ts';
 import {
-  type ExecutionRecord,
+  type AttemptRecord,
   noteOf,
   type Run,
   type RunNote,
@@ -18,7 +18,7 @@ import { KeptSum } from './kept-sum.ts';
 /** The records of a job in the state. */
 export interface JobHistory {
   readonly job: JobRecord;
-  readonly executions: readonly ExecutionRecord[];
+  readonly executions: readonly AttemptRecord[];
   readonly notes: readonly RunNote[];
   /** Attempts that can't start yet, because they aren't due or wait for capacity. */
   readonly work: readonly UnplacedWork[];
@@ -62,7 +62,7 @@ class JobRecords {
   /** Null if it has to be computed again, because a record was written. */
   history: JobHistory | null = null;
 
-  executions(): readonly ExecutionRecord[] {
+  executions(): readonly AttemptRecord[] {
     const inRuns = this.runs.values.flatMap(({ attempts }) => attempts);
     return [...inRuns, ...this.attempts.values].sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }

@@ -63,8 +63,8 @@ const ofLog: ReadonlySet<string> = new Set(['membership', 'log', 'state', 'drive
 
 export const loneServer: NodePlace = { name: nodeName('n0'), isServer: true, expect: 1, nodes: [] };
 
-/** Low enough that executions sometimes have to wait for capacity on the node. */
-export const fewExecutions = 14;
+/** Low enough that attempts sometimes have to wait for capacity on the node. */
+export const fewAttempts = 14;
 
 /** These tests simulate many failures, so the number of restarts is practically unlimited. */
 const patient = { intensity: { restarts: 1_000, withinMs: 60_000 }, backoff: { firstMs: 20, maxMs: 2_000 } };
@@ -77,7 +77,7 @@ const groups: SimulationTable['groups'] = [
   { id: 'edge', strategy: 'one_for_one', ...patient },
 ];
 
-/** How long a stopping node waits for its executions to end. */
+/** How long a stopping node waits for its attempts to end. */
 export const drainMs = 3_000;
 
 /** How long a thread may hang if there is a watchdog. */

@@ -80,7 +80,7 @@ export class OneNode {
   readonly simulation: Simulation;
   /** Whether a watchdog terminates threads that hang. */
   readonly isWatched: boolean;
-  /** Maximum number of concurrent executions on the node. 0 if there is no limit. */
+  /** Maximum number of concurrent attempts on the node. 0 if there is no limit. */
   readonly maxExecutions: number;
 
   constructor(

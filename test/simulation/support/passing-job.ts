@@ -7,7 +7,7 @@ const name = jobName('passing');
 const body = JSON.stringify({
   name,
   schedule: '@every 2s',
-  // On a node with an execution limit, the job may be due again before its first launch has started.
+  // On a node with an attempt limit, the job may be due again before its first launch has started.
   concurrency: 'forbid',
   ephemeral: true,
   retries: 1,

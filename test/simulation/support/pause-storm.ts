@@ -103,14 +103,14 @@ class PausedCluster {
     assert(missed === undefined, `${job} has a missed run during the pause`);
     const paused = notes.filter(({ reason }) => isPause(reason));
     assert(paused.length <= 1, `${job} has ${paused.length} records of the pause`);
-    const executions = reader.executions(jobName(job));
+    const attempts = reader.executions(jobName(job));
     const due = this.dueIn(job, fromMs, untilMs);
     const launched = due.filter((atMs) =>
-      executions.some(({ cause, scheduledAtMs }) => cause === 'schedule' && scheduledAtMs === atMs),
+      attempts.some(({ cause, scheduledAtMs }) => cause === 'schedule' && scheduledAtMs === atMs),
     );
     const skipped = paused[0]?.count ?? 0;
     assert(skipped + launched.length === due.length, `${job}: ${due.length} due times, but ${skipped} were skipped`);
-    const resumed = new Set(executions.filter(({ cause }) => cause === 'manual').map(({ runStamp }) => runStamp)).size;
+    const resumed = new Set(attempts.filter(({ cause }) => cause === 'manual').map(({ runStamp }) => runStamp)).size;
     // A job that is due again at the end of the pause doesn't run a second time.
     const isExpected = job === 'often' ? resumed <= Number(runsOnce) : resumed === (runsOnce ? skipped : 0);
     assert(isExpected, `${job} ran ${resumed} times after the pause, in which it was skipped ${skipped} times`);

@@ -4,7 +4,7 @@ import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { stepOfListed } from '../../../src/state/reruns/listed-step.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { finishItem, StateHarness, submitted, T0 } from '../../support/state/state-harness.ts';
 import type { Entries } from './replica.ts';
 
@@ -72,7 +72,7 @@ export function logWithPlansInEachState(): Entries {
   save(1);
   for (const id of unsentKeys.filter((key) => key.startsWith('asleep'))) send(id, 'failed');
   start('running');
-  const repeated = unrepeatedRuns(state.reader, remind).filter(({ purpose }) => purpose.key?.startsWith('again'));
+  const repeated = notDoneRuns(state.reader, remind).filter(({ purpose }) => purpose.key?.startsWith('again'));
   const steps = repeated.map((listed) => ({ ...stepOfListed(listed), after: [] }));
   const request = { fromMs: T0, toMs: T0, causes: [], selector: everyJob, skipsRecovered: false };
   apply({ type: 'startRerun', nowNs: wallNsOf(state.nowMs), plan: 'x', who: 'ann', request, atOnce: 1, steps });

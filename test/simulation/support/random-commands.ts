@@ -16,7 +16,7 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import type { ExecutionRecord, PlannedRunRef, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, PlannedRunRef, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { withEnding } from '../../support/state/endings.ts';
 import { submitted } from '../../support/state/state-harness.ts';
@@ -34,8 +34,8 @@ class RandomCommands {
   readonly #random: Prng;
   readonly #replica: Replica;
   readonly #planned: PlannedRunRef[] = [];
-  /** The executions that were recorded as lost. Their nodes also report results if their records no longer exist. */
-  readonly #lost: ExecutionRecord[] = [];
+  /** The attempts that were recorded as lost. Their nodes also report results if their records no longer exist. */
+  readonly #lost: AttemptRecord[] = [];
   /** Whether jobs are rarely changed, so that their runs can take many steps. */
   readonly #isCalm: boolean;
   #pauses = 0;
@@ -168,9 +168,9 @@ class RandomCommands {
     return nodes.slice(0, this.#pick(1, 1, 1, 2, 2, 2, 3, 0)).map(targetOf);
   }
 
-  #running(): readonly ExecutionRecord[] {
-    const running: ExecutionRecord[] = [];
-    this.#replica.reader.eachOpenExecution((record) => running.push(record));
+  #running(): readonly AttemptRecord[] {
+    const running: AttemptRecord[] = [];
+    this.#replica.reader.eachOpenAttempt((record) => running.push(record));
     return running;
   }
 
@@ -187,7 +187,7 @@ class RandomCommands {
     return record === undefined ? [] : [this.#end(record, this.#pick('success', 'success', 'success', 'failed'))];
   }
 
-  #end({ job, stamp, node, startedAtNs }: ExecutionRecord, outcome: FinishItem['outcome']): Command {
+  #end({ job, stamp, node, startedAtNs }: AttemptRecord, outcome: FinishItem['outcome']): Command {
     const times = {
       startedAtNs,
       finishedAtNs: wallNs(startedAtNs + 5_000_000n),

@@ -25,7 +25,7 @@ interface Start {
   readonly key: string;
   readonly job: string;
   readonly executionId: string;
-  /** Executions that were running on any node at that moment. */
+  /** Attempts that were running on any node at that moment. */
   readonly beside: readonly string[];
 }
 

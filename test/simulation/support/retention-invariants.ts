@@ -3,14 +3,14 @@ import { jobName } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { forgetful } from './jobs.ts';
 import { promised } from './promised.ts';
 import type { Begun, SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';
 
 /**
- * Time until old executions are deleted: a tenth of their maximum age, a second until the next check, and a second for
+ * Time until old attempts are deleted: a tenth of their maximum age, a second until the next check, and a second for
  * the log.
  */
 const agedWithinMs = 3_000;
@@ -18,28 +18,28 @@ const agedWithinMs = 3_000;
 /** Without `retention`, this many failed attempts stay beside the others. */
 const keptFailures = 10;
 
-const idOf = ({ stamp, node }: ExecutionRecord): string => `${stamp}-${node}`;
+const idOf = ({ stamp, node }: AttemptRecord): string => `${stamp}-${node}`;
 
 /**
- * Checks which executions are stored for jobs that only store a few. Remembers what it has seen, because the state
- * doesn't contain deleted executions.
+ * Checks which attempts are stored for jobs that only store a few. Remembers what it has seen, because the state
+ * doesn't contain deleted attempts.
  */
 export class RetentionWatch {
   readonly #tally: Tally;
-  /** For each job, the number of ended executions according to its counters, at the last check. */
+  /** For each job, the number of ended attempts according to its counters, at the last check. */
   readonly #endsCounted = new Map<string, number>();
-  /** For each job, all executions that were seen after their end. */
+  /** For each job, all attempts that were seen after their end. */
   readonly #ended = new Map<string, Set<string>>();
-  /** The executions that existed at the last check. */
-  readonly #seen = new Map<string, readonly ExecutionRecord[]>();
+  /** The attempts that existed at the last check. */
+  readonly #seen = new Map<string, readonly AttemptRecord[]>();
 
   constructor(tally: Tally) {
     this.#tally = tally;
   }
 
   /**
-   * Can be called at any time. The counts match the records, running executions aren't deleted, and the counters
-   * include deleted executions.
+   * Can be called at any time. The counts match the records, running attempts aren't deleted, and the counters
+   * include deleted attempts.
    */
   check(reader: StateReader, machine: SimulatedMachine): void {
     for (const { name } of forgetful) {
@@ -48,22 +48,22 @@ export class RetentionWatch {
     }
   }
 
-  checkJob(job: JobRecord, records: readonly ExecutionRecord[], machine: SimulatedMachine): void {
+  checkJob(job: JobRecord, records: readonly AttemptRecord[], machine: SimulatedMachine): void {
     if (!forgetful.some(({ name }) => name === job.name)) return;
     const running = records.filter(({ state }) => state.result === 'running').map(idOf);
-    if (job.executionsKept !== records.length || job.executionsRunning !== running.length) {
-      const counted = `${job.executionsKept} executions counted, ${job.executionsRunning} running`;
+    if (job.attemptsKept !== records.length || job.attemptsRunning !== running.length) {
+      const counted = `${job.attemptsKept} executions counted, ${job.attemptsRunning} running`;
       expect.fail(`${job.name}: ${counted}, not ${records.length} and ${running.length}`);
     }
     const known = new Set(records.map(idOf));
     const ended = this.#ended.get(job.name) ?? new Set();
     const endsCounted = job.successCount + job.errorCount;
-    // One command may record an execution as lost and drop it, if newer ones fill the history.
+    // One command may record an attempt as lost and drop it, if newer ones fill the history.
     const hasEnded = endsCounted > (this.#endsCounted.get(job.name) ?? 0);
     this.#endsCounted.set(job.name, endsCounted);
     for (const record of this.#seen.get(job.name) ?? []) {
       if (known.has(idOf(record))) continue;
-      // An execution that was recorded as lost may still be running on a node without contact to the others.
+      // An attempt that was recorded as lost may still be running on a node without contact to the others.
       const mayRun = firstResultOf(record) === 'lost' || hasEnded || !machine.isRunning(idOf(record));
       if (!mayRun) expect.fail(`${job.name}: ${idOf(record)} was deleted while it was running`);
       if (record.state.result !== 'running') this.#tally.count('retention: ended execution deleted');
@@ -76,7 +76,7 @@ export class RetentionWatch {
 }
 
 /**
- * Must be called at the end, when nothing is running. All started executions were counted, and no more of them are
+ * Must be called at the end, when nothing is running. All started attempts were counted, and no more of them are
  * stored than requested.
  */
 export function checkRetention(reader: StateReader, begun: readonly Begun[], nowMs: number, tally: Tally): void {
@@ -86,18 +86,18 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     const ended = (job?.successCount ?? 0) + (job?.errorCount ?? 0);
     expect(ended, `${name}: ends counted`).toBeGreaterThanOrEqual(started);
     const records = reader.executions(jobName(name));
-    const limit = job?.retention?.count ?? promised.executionsPerJob;
+    const limit = job?.retention?.count ?? promised.attemptsPerJob;
     const failures = records.filter(({ state }) => state.result !== 'success').length;
     const extra = job?.retention === null ? Math.min(failures, keptFailures) : 0;
     // The latest run is always kept, also if it has more attempts than the limit.
     const earlier = records.filter(({ runStamp }) => records.some((other) => other.runStamp > runStamp));
-    // Old executions are removed in groups of a tenth of the limit.
+    // Old attempts are removed in groups of a tenth of the limit.
     if (earlier.length > 0)
       expect(records.length - extra, `${name}: executions kept`).toBeLessThan(limit + Math.max(1, limit / 10));
     // The clients never change the retention of this job.
     if (wanted === null)
       expect(records.length, `${name}: executions kept`).toBeGreaterThanOrEqual(
-        Math.min(ended, promised.executionsPerJob),
+        Math.min(ended, promised.attemptsPerJob),
       );
     tally.count(wanted === null ? 'retention: default count not exceeded' : 'retention: count not exceeded');
     if ((wanted?.age ?? null) === null) continue;
@@ -108,5 +108,5 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
   }
 }
 
-/** Maximum age of the executions of the job `aging`. */
+/** Maximum age of the attempts of the job `aging`. */
 const agingMs = 8_000;

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { lasting, patientPausesMs } from './jobs.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';
@@ -26,7 +26,7 @@ export function checkPauses(
 
 function checkJob(
   job: JobRecord,
-  records: readonly ExecutionRecord[],
+  records: readonly AttemptRecord[],
   machine: SimulatedMachine,
   leapsAtMs: readonly number[],
   tally: Tally,

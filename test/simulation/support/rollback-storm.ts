@@ -50,7 +50,7 @@ class Work {
     }
   }
 
-  /** Runs until an agent starts another execution. */
+  /** Runs until an agent starts another attempt. */
   awaitMore(cluster: string): void {
     const before = this.#count;
     const { simulation } = this.fleet;

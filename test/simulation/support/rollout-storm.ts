@@ -2,7 +2,7 @@ import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
 import type { OneNode } from './one-node.ts';
@@ -45,11 +45,11 @@ function watchConcurrency(fleet: Fleet, atOnce: number): void {
   }
 }
 
-function judge(executions: readonly ExecutionRecord[], atOnce: number, fails: boolean): void {
-  const runs = new Map<number, ExecutionRecord[]>();
-  for (const execution of executions) {
-    const { scheduledAtMs } = execution;
-    runs.set(scheduledAtMs, [...(runs.get(scheduledAtMs) ?? []), execution]);
+function judge(executions: readonly AttemptRecord[], atOnce: number, fails: boolean): void {
+  const runs = new Map<number, AttemptRecord[]>();
+  for (const attempt of executions) {
+    const { scheduledAtMs } = attempt;
+    runs.set(scheduledAtMs, [...(runs.get(scheduledAtMs) ?? []), attempt]);
   }
   assert(runs.size > 0, 'the rollout must have run');
   for (const [atMs, ofRun] of runs) {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
-import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
 import { RELEASE_08_LEVEL } from '../../../src/state/conversion/adopt-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -69,7 +69,7 @@ const absenceResults: Readonly<Partial<Record<ReasonCode, RunNote['result']>>> =
 const ENTRIES_PER_REPORT = 250;
 
 function runStampOf(change: Change): Stamp | undefined {
-  if (change.type === 'executionOpened') return change.start.runStamp;
+  if (change.type === 'attemptOpened') return change.start.runStamp;
   if (change.type === 'workOpened') return change.work.runStamp;
   return 'runStamp' in change ? change.runStamp : undefined;
 }
@@ -107,10 +107,10 @@ class RunJudge {
     if (found !== wanted) expect.fail(`entry ${this.#replica.index}: ${what} is ${found}, not ${wanted}`);
   }
 
-  /** Returns the results of lost executions that a command reports, as far as their records still exist. */
+  /** Returns the results of lost attempts that a command reports, as far as their records still exist. */
   #lateResults(command: Command): readonly LateResult[] {
     return (command.type === 'finish' ? command.items : []).flatMap(({ job, stamp, node, outcome }) => {
-      const id = executionId(stamp, node);
+      const id = attemptIdOf(stamp, node);
       const record = this.#reader.execution(job, id) ?? this.#reader.execution(currentName(this.#reader, job), id);
       const isLate = record?.state.type === 'lost' && outcome !== 'lost';
       return isLate ? [{ runStamp: record.runStamp, id, outcome }] : [];
@@ -285,7 +285,7 @@ class RunJudge {
   /** A run that has no running or waiting attempt must have ended. */
   #checkUnfinished(): void {
     for (const run of this.#reader.latestEntries('open', { limit: Number.POSITIVE_INFINITY })) {
-      const running = this.#reader.executionsOfRun(run).filter(({ state }) => state.result === 'running');
+      const running = this.#reader.attemptsByRun(run).filter(({ state }) => state.result === 'running');
       const waiting = this.#reader.waitingWork(run.job).filter(({ runStamp }) => runStamp === run.runStamp);
       this.#expect(running.length + waiting.length > 0, true, `whether the unfinished run ${run.runStamp} has work`);
     }

@@ -46,7 +46,7 @@ export class RunModel {
   }
 
   take(change: Change): void {
-    if (change.type === 'executionOpened') {
+    if (change.type === 'attemptOpened') {
       this.attempts.set(change.start.id, { outcome: 'running', late: null, next: null, isExcused: false });
       if (change.start.attempt > 1) this.#retries.add(change.start.id);
       this.unstarted.delete(change.start.stamp);
@@ -57,11 +57,11 @@ export class RunModel {
       if (retried !== null) retried.next = change.work.stamp;
       this.#retried = null;
       this.unstarted.set(change.work.stamp, change.work.attempt === 1);
-    } else if (change.type === 'executionStopping') {
+    } else if (change.type === 'attemptStopping') {
       this.stops.add(change.reason);
       if (this.#retries.has(change.id)) this.#stoppedRetries.add(change.id);
       else this.#stopped.add(change.id);
-    } else if (change.type === 'executionEnded') {
+    } else if (change.type === 'attemptEnded') {
       const attempt: Attempt = {
         outcome: change.outcome,
         late: null,

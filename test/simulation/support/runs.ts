@@ -3,7 +3,7 @@ import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunNote } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { runByHand } from './jobs.ts';
 import { historyOf, workOf } from './launch-invariants.ts';
@@ -78,7 +78,7 @@ export class Runs {
     if (this.#left === 0) return;
     this.#left -= 1;
     const waits = this.#random.below(2) === 0;
-    // If the client waits, it often chooses the first job, which is short. Long executions rarely end before the next
+    // If the client waits, it often chooses the first job, which is short. Long attempts rarely end before the next
     // fault.
     const choice = waits && this.#random.below(2) === 0 ? 0 : this.#random.below(runByHand.length);
     const name = runByHand[choice];
@@ -131,7 +131,7 @@ export class Runs {
     const count = this.#counts.get(name);
     const later = this.#planned.get(name);
     if (count === undefined || later === undefined) return;
-    const isRun = ({ cause, attempt }: Pick<ExecutionRecord, 'cause' | 'attempt'>): boolean =>
+    const isRun = ({ cause, attempt }: Pick<AttemptRecord, 'cause' | 'attempt'>): boolean =>
       cause === 'manual' && attempt === 1;
     const manual = executions.filter(isRun).length + work.filter(isRun).length;
     // A waiting run is skipped, with a note, if its job is disabled or its node is missing for too long.
@@ -153,7 +153,7 @@ export class Runs {
     assert(launch !== undefined, 'the response to a manual run must contain its launch');
     const reader = this.#under.read();
     if (reader === null) return;
-    const isOwn = ({ runStamp }: Pick<ExecutionRecord, 'runStamp'>): boolean => String(runStamp) === launch;
+    const isOwn = ({ runStamp }: Pick<AttemptRecord, 'runStamp'>): boolean => String(runStamp) === launch;
     for (const name of runByHand) {
       const own = reader.executions(jobName(name)).filter(isOwn);
       assert(

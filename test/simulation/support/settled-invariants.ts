@@ -16,11 +16,11 @@ import type { Tally } from './tally.ts';
 /** Longer than any pause before a retry of these jobs, and the time to find a node for it. */
 const retriedWithinMs = 6_000;
 
-/** Returns open executions without a running process. Their start or their end may be in progress. */
+/** Returns open attempts without a running process. Their start or their end may be in progress. */
 export function withoutProcess(reader: StateReader, running: readonly string[]): string[] {
   const living = new Set(running);
   const found: string[] = [];
-  reader.eachOpenExecution(({ stamp, node, job }) => {
+  reader.eachOpenAttempt(({ stamp, node, job }) => {
     if (!living.has(`${stamp}-${node}`)) found.push(`${stamp}-${node} of ${job}`);
   });
   return found;
@@ -43,7 +43,7 @@ export function whatStays(look: () => readonly string[], pause: () => void): rea
 /** Returns work that is waiting although there is capacity for it. It may be about to start, or it was forgotten. */
 export function withoutReason(reader: StateReader, mostOnNode: number): string[] {
   let openOnNode = 0;
-  reader.eachOpenExecution(() => {
+  reader.eachOpenAttempt(() => {
     openOnNode += 1;
   });
   /** The first work in each queue. All others have to wait for it. */
@@ -59,17 +59,17 @@ export function withoutReason(reader: StateReader, mostOnNode: number): string[]
   for (const { job: name, stamp, waits } of first.values()) {
     const job = reader.job(name);
     if (waits === null || job === undefined) continue;
-    const { openRuns, runsWaiting, executionsRunning, executionsWaitingForNode, maxExecutions } = job;
+    const { openRuns, runsWaiting, attemptsRunning, attemptsWaitingForNode, maxExecutions } = job;
     const pool = reader.get('pools', job.pool ?? '');
     const hasRoom = {
       queue: openRuns === runsWaiting,
       replace: openRuns === runsWaiting,
-      job: executionsRunning + executionsWaitingForNode < (maxExecutions ?? Number.POSITIVE_INFINITY),
+      job: attemptsRunning + attemptsWaitingForNode < (maxExecutions ?? Number.POSITIVE_INFINITY),
       pool: pool === undefined || getFreeCapacity(pool) > 0,
       node: mostOnNode === 0 || openOnNode < mostOnNode,
       connection: openOnNode === 0,
     }[waits.for];
-    // The first one in the queue for a node can change with each execution that ends there, even if the node runs fewer
+    // The first one in the queue for a node can change with each attempt that ends there, even if the node runs fewer
     // than it may. So the text doesn't name it, because `whatStays` compares the texts.
     const who = waits.for === 'node' ? 'an execution' : `${stamp} of ${name}`;
     if (hasRoom) found.push(`${who} waits for ${waits.for}`);
@@ -80,37 +80,37 @@ export function withoutReason(reader: StateReader, mostOnNode: number): string[]
 const isBefore = (one: UnplacedWork, other: UnplacedWork): boolean =>
   one.scheduledAtMs < other.scheduledAtMs || (one.scheduledAtMs === other.scheduledAtMs && one.stamp < other.stamp);
 
-/** Returns executions that are still running although they were told to stop. */
+/** Returns attempts that are still running although they were told to stop. */
 export function stoppedAndRunning(reader: StateReader, running: readonly string[]): string[] {
   const living = new Set(running);
   const found: string[] = [];
-  reader.eachOpenExecution(({ stamp, node, job, stop }) => {
+  reader.eachOpenAttempt(({ stamp, node, job, stop }) => {
     if (stop !== null && living.has(`${stamp}-${node}`)) found.push(`${stamp}-${node} of ${job}, stopped`);
   });
   return found;
 }
 
 /**
- * Must be called after a while without faults. Failed executions were retried, and so were lost ones if their job
+ * Must be called after a while without faults. Failed attempts were retried, and so were lost ones if their job
  * requests it.
  */
 export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): void {
   for (const { name, retries, onLost } of lasting) {
-    const executions = reader.executions(name);
+    const attempts = reader.executions(name);
     // There was no node for these runs for a long time.
     const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
-    for (const { runStamp, attempt, state, finishedAtNs, stop, scheduledAtMs } of executions) {
+    for (const { runStamp, attempt, state, finishedAtNs, stop, scheduledAtMs } of attempts) {
       const isDue =
         firstResultOf({ state }) === 'lost'
           ? onLost === 'rerun'
           : firstResultOf({ state }) === 'failed' && attempt <= retries;
       if (!isDue || stop !== null || reader.get('runs', keyOfRun(name, runStamp))?.stop !== undefined) continue;
       if (Number(finishedAtNs / 1_000_000n) > nowMs - retriedWithinMs) continue;
-      const hasNext = executions.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
+      const hasNext = attempts.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
       if (withoutNode.some(({ fromMs, toMs }) => fromMs <= scheduledAtMs && scheduledAtMs <= toMs)) continue;
       // A late success cancels the repetition, also that of a later attempt.
       if (
-        executions.some(
+        attempts.some(
           (one) => one.runStamp === runStamp && one.state.type === 'corrected' && one.state.result === 'success',
         )
       )
@@ -131,19 +131,19 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
  */
 export function checkSettled(reader: StateReader, begun: readonly Begun[]): void {
   const open: string[] = [];
-  reader.eachOpenExecution((execution) => open.push(`${execution.stamp}-${execution.node}`));
+  reader.eachOpenAttempt((attempt) => open.push(`${attempt.stamp}-${attempt.node}`));
   for (const { job, stamp, reason, waits } of reader.list('work'))
     open.push(`${reason} ${stamp} of ${job}, waits for ${waits?.for}`);
   expect(open, 'open work at the end').toEqual([]);
   checkNoneForgotten(reader, begun);
   reader.eachJob((job) => {
     expect(job.openRuns, `open launches of ${job.name}`).toBe(0);
-    expect(job.executionsRunning, `running executions of ${job.name}`).toBe(0);
+    expect(job.attemptsRunning, `running executions of ${job.name}`).toBe(0);
     const parent = job.parentJob === '' ? undefined : reader.job(job.parentJob);
     if (parent === undefined || job.after !== null) return;
     const records = reader.executions(job.name);
     const skipped = reader.notes(job.name).reduce((sum, note) => sum + (isBlocked(note.reason) ? 0 : note.count), 0);
-    const launches = new Set(records.map((execution) => execution.runStamp)).size;
+    const launches = new Set(records.map((attempt) => attempt.runStamp)).size;
     const stopped = reader.executions(parent.name).filter(isSuccessStopped).length;
     expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount - stopped);
   });
@@ -171,7 +171,7 @@ export function checkHomeless(reader: StateReader, machine: SimulatedMachine, ta
   if (notes === promised.notesPerJob) tally.count('P7: notes of a job within their limit');
 }
 
-/** P4: executions that were interrupted by a crash of their node have ended, as far as they are still stored. */
+/** P4: attempts that were interrupted by a crash of their node have ended, as far as they are still stored. */
 export function checkInterrupted(
   reader: StateReader,
   begun: readonly Begun[],

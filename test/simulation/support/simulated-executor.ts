@@ -1,10 +1,10 @@
 import { parseSuccessCodes } from '../../../src/state/jobs/definition/shell-config.ts';
 import type {
-  ExecutionEvents,
-  ExecutionHandle,
-  ExecutionRequest,
-  ExecutionResult,
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
   Executor,
+  ExecutorResult,
   ProcessIdentity,
 } from '../../../src/state/jobs/executors.ts';
 
@@ -18,7 +18,7 @@ export interface Begun {
   readonly attempt: number;
   /** Time of the machine's own clock, which is never changed. */
   readonly atMs: number;
-  /** Executions of the same job that were running at that moment. */
+  /** Attempts of the same job that were running at that moment. */
   readonly beside: readonly string[];
   /** Number of running processes on the machine, including this one. */
   readonly atOnce: number;
@@ -34,10 +34,10 @@ interface Running {
 
 /** What one process does, instead of what its job says. */
 interface Behaviour {
-  readonly config: ExecutionRequest['config'];
+  readonly config: AttemptRequest['config'];
   readonly ended: (how: 'exit' | 'signal' | 'crash') => void;
   /** Replaces these parts of its result. */
-  readonly result?: Partial<ExecutionResult>;
+  readonly result?: Partial<ExecutorResult>;
 }
 
 /**
@@ -49,14 +49,14 @@ export class SimulatedMachine {
   readonly begun: Begun[] = [];
   readonly #begunOf = new Map<string, Begun[]>();
   readonly #starts = new Map<string, number>();
-  /** Executions that were ended by a signal, or by a crash of the machine. */
+  /** Attempts that were ended by a signal, or by a crash of the machine. */
   readonly cutShort = new Set<string>();
   /** When each process ended, according to the same clock as `atMs`. */
   readonly endedAtMs = new Map<string, number>();
   readonly nowMs: () => number;
   /** Called when a process starts, before anything else can happen. */
-  onBegin: (request: ExecutionRequest) => void = () => undefined;
-  behave: (request: ExecutionRequest) => Behaviour | undefined = () => undefined;
+  onBegin: (request: AttemptRequest) => void = () => undefined;
+  behave: (request: AttemptRequest) => Behaviour | undefined = () => undefined;
   readonly #running = new Map<string, Running>();
   #lastPid = 100;
 
@@ -83,19 +83,19 @@ export class SimulatedMachine {
     return this.#begunOf.get(jobName) ?? [];
   }
 
-  /** How often the execution was started. */
+  /** How often the attempt was started. */
   startsOf(executionId: string): number {
     return this.#starts.get(executionId) ?? 0;
   }
 
-  /** Returns the executions that end within this time if nobody stops them. */
+  /** Returns the attempts that end within this time if nobody stops them. */
   endingWithin(withinMs: number): string[] {
     const untilMs = this.nowMs() + withinMs;
     return [...this.#running].filter(([, { endsAtMs }]) => endsAtMs <= untilMs).map(([id]) => id);
   }
 
   begin(
-    request: ExecutionRequest,
+    request: AttemptRequest,
     runMs: number,
     timer: { cancel(): void },
     ended?: Behaviour['ended'],
@@ -158,9 +158,9 @@ export function createSimulatedExecutor(machine: SimulatedMachine, timer: Virtua
 function startSimulated(
   machine: SimulatedMachine,
   timer: VirtualTimer,
-  request: ExecutionRequest,
-  events: ExecutionEvents,
-): ExecutionHandle {
+  request: AttemptRequest,
+  events: AttemptEvents,
+): AttemptHandle {
   const { executionId, attempt, outputLimitBytes } = request;
   const behaviour = machine.behave(request);
   const config = behaviour?.config ?? request.config;
@@ -202,12 +202,12 @@ function startSimulated(
   };
 }
 
-function exitError({ exit_code: code = '0', success_codes: accepted = '' }: ExecutionRequest['config']): string {
+function exitError({ exit_code: code = '0', success_codes: accepted = '' }: AttemptRequest['config']): string {
   const read = parseSuccessCodes(accepted);
   return read.ok && read.codes.has(Number(code)) ? '' : `exit status ${code}`;
 }
 
-function resultOf(error: string, written: Uint8Array, limitBytes: number): ExecutionResult {
+function resultOf(error: string, written: Uint8Array, limitBytes: number): ExecutorResult {
   const droppedBytes = Math.max(0, written.length - limitBytes);
   return { success: error === '', error, output: written.slice(droppedBytes), droppedBytes };
 }

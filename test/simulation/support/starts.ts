@@ -1,5 +1,5 @@
-import { type ExecutionId, type JobName, jobName } from '../../../src/common/units.ts';
-import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
+import { type AttemptId, type JobName, jobName } from '../../../src/common/units.ts';
+import type { AttemptRequest } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
@@ -9,7 +9,7 @@ import { lasting } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Tally } from './tally.ts';
 
-/** Part of the output of an execution whose lease has expired. */
+/** Part of the output of an attempt whose lease has expired. */
 export const lostLease = /did not respond for 30 seconds/;
 
 /** Without faults, runs start at most this late. */
@@ -60,14 +60,14 @@ export class Starts {
     return waitsForClock ? latestWallMs : this.#furthestAheadMs + this.#under.simulation.nowMs;
   }
 
-  #began({ executionId, jobName: name, scheduledAtMs, attempt }: ExecutionRequest): void {
+  #began({ executionId, jobName: name, scheduledAtMs, attempt }: AttemptRequest): void {
     const job = jobName(name);
     const atOnce = this.#under.machine.begun.at(-1)?.atOnce ?? 0;
     const { maxExecutions } = this.#under;
     if (maxExecutions > 0 && atOnce > maxExecutions)
       this.wrong.push(`P3: ${executionId} of ${job} began, but ${atOnce} executions run on the node`);
     const reader = this.#under.read();
-    const known = reader?.execution(job, executionId as ExecutionId);
+    const known = reader?.execution(job, executionId as AttemptId);
     const earlyMs = scheduledAtMs - this.#dueUntilMs(attempt, known?.cause, scheduledAtMs);
     if (earlyMs > 0) this.wrong.push(`P1: ${executionId} of ${job} began ${earlyMs} ms early`);
     if (this.isCalm && attempt === 1) this.#checkPunctual(executionId, reader?.job(job), scheduledAtMs);
@@ -75,12 +75,12 @@ export class Starts {
     if (reader === null) return;
     this.#tally.count('P2: start after its record was committed');
     this.#checkRoom(reader, executionId, job);
-    // If an execution was recorded as lost while its executor hung, it may still start when the executor continues. It
+    // If an attempt was recorded as lost while its executor hung, it may still start when the executor continues. It
     // is only repeated if the job allows this.
     if (known !== undefined && firstResultOf(known) !== 'running' && firstResultOf(known) !== 'lost') {
       this.wrong.push(`P2: ${executionId} of ${job} began after it had ended: ${firstResultOf(known)}`);
     }
-    // Records of deleted jobs, and of jobs that store few executions, may no longer exist.
+    // Records of deleted jobs, and of jobs that store few attempts, may no longer exist.
     if (known === undefined && lasting.some(({ name: kept }) => kept === job)) {
       this.wrong.push(`P2: ${executionId} of ${job} began without a record in the state`);
     }
@@ -111,7 +111,7 @@ export class Starts {
       this.wrong.push(`P1: ${id} of ${job} was due ${lateMs} ms after its client knew that the job was disabled`);
   }
 
-  /** P3: executions that were recorded as lost while their executor hung no longer count, but may still be running. */
+  /** P3: attempts that were recorded as lost while their executor hung no longer count, but may still be running. */
   #checkRoom(reader: StateReader, id: string, job: JobName): void {
     const most = reader.job(job)?.maxExecutions ?? null;
     if (most === null) return;

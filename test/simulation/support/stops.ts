@@ -1,9 +1,9 @@
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { executionId } from '../../../src/common/units.ts';
+import { attemptIdOf } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { ourFault } from './disk-faults.ts';
 import { lasting, slowRunMs } from './jobs.ts';
@@ -15,18 +15,18 @@ import { errorOf } from './writes.ts';
 
 /** Longer than the grace period after a stop request. */
 const obeyedWithinMs = 2_000;
-/** How long to wait until there is an execution to stop. If the node is full, the job has to wait for capacity. */
+/** How long to wait until there is an attempt to stop. If the node is full, the job has to wait for capacity. */
 const slowWithinMs = 10_000;
 
 /**
- * A client that stops executions through the API. After a stop request was acknowledged, it must remain recorded, and
- * the execution must not be retried.
+ * A client that stops attempts through the API. After a stop request was acknowledged, it must remain recorded, and
+ * the attempt must not be retried.
  */
 export class Stops {
   readonly #random: Prng;
   readonly #under: OneNode;
   readonly #tally: Tally;
-  readonly #acknowledged: ExecutionRecord[] = [];
+  readonly #acknowledged: AttemptRecord[] = [];
 
   constructor(random: Prng, under: OneNode, tally: Tally) {
     this.#random = random;
@@ -35,26 +35,26 @@ export class Stops {
   }
 
   stop(): void {
-    const execution = this.#choose();
-    if (execution === undefined) return;
+    const attempt = this.#choose();
+    if (attempt === undefined) return;
     const waits = this.#random.below(2) === 0;
-    const id = executionId(execution.stamp, execution.node);
-    const path = `/v1/jobs/${execution.job}/executions/${id}/stop${waits ? '?wait' : ''}`;
+    const id = attemptIdOf(attempt.stamp, attempt.node);
+    const path = `/v1/jobs/${attempt.job}/executions/${id}/stop${waits ? '?wait' : ''}`;
     this.#under.http.request('POST', path, '', (end) => {
       if (end.type !== 'answered') return;
       const { status } = end.answer;
       if (status === 202 || status === 200) {
-        this.#acknowledged.push(execution);
+        this.#acknowledged.push(attempt);
         this.#tally.count(waits ? 'stopped execution ended while its client waited' : 'stop acknowledged');
-        if (status === 200) this.#checkEnded(execution);
+        if (status === 200) this.#checkEnded(attempt);
       } else if (errorOf(end.answer).type === 'refused') {
         if (status === 409) this.#tally.count('stop refused because the execution had ended');
       }
     });
   }
 
-  /** Returns a running execution, or the latest one of any job, whose retry may be waiting. */
-  #choose(): ExecutionRecord | undefined {
+  /** Returns a running attempt, or the latest one of any job, whose retry may be waiting. */
+  #choose(): AttemptRecord | undefined {
     const reader = this.#under.read();
     if (reader === null) return undefined;
     const running = lasting.flatMap(({ name }) =>
@@ -66,14 +66,14 @@ export class Stops {
   }
 
   /**
-   * Without faults, an execution ends soon after a stop request. If `dies` is true, the dispatcher, which sends the
+   * Without faults, an attempt ends soon after a stop request. If `dies` is true, the dispatcher, which sends the
    * request to the node, crashes just before.
    */
   checkObeyed(simulation: Simulation, dies: boolean): void {
     const { machine, http } = this.#under;
     const isLong = (): boolean => {
       const last = machine.begunOf('slow').at(-1);
-      // The execution must not end by itself at this moment.
+      // The attempt must not end by itself at this moment.
       const isSoonOver = last === undefined || last.atMs + slowRunMs < simulation.nowMs + obeyedWithinMs;
       return !isSoonOver && machine.isRunning(last.executionId);
     };
@@ -106,7 +106,7 @@ export class Stops {
   checkJob({ job: { name }, executions }: JobHistory): void {
     for (const { job, stamp, node } of this.#acknowledged) {
       if (job !== name) continue;
-      const id = executionId(stamp, node);
+      const id = attemptIdOf(stamp, node);
       const record = executions.find((one) => one.stamp === stamp && one.node === node);
       // A newer launch may already have stopped it before. If it had failed by itself, only its retry was cancelled.
       const isRetried = executions.some((one) => one.repeats === id);
@@ -123,9 +123,9 @@ export class Stops {
     }
   }
 
-  #checkEnded(execution: ExecutionRecord): void {
-    const { job, stamp, node } = execution;
-    const outcome = this.#under.read()?.execution(job, executionId(stamp, node))?.state.result;
+  #checkEnded(attempt: AttemptRecord): void {
+    const { job, stamp, node } = attempt;
+    const outcome = this.#under.read()?.execution(job, attemptIdOf(stamp, node))?.state.result;
     assert(outcome !== 'running', 'the response must wait for the end of the stopped execution');
   }
 }

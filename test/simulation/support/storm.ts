@@ -17,7 +17,7 @@ import { JudgedSpans } from './judged-spans.ts';
 import { checkJobs } from './launch-invariants.ts';
 import { Load } from './load.ts';
 import { Memory } from './memory.ts';
-import { fewExecutions } from './node-table.ts';
+import { fewAttempts } from './node-table.ts';
 import { OneNode } from './one-node.ts';
 import { Pace } from './pace-invariant.ts';
 import { PassingJob } from './passing-job.ts';
@@ -56,10 +56,10 @@ const isOurs = (error: string): boolean => error.includes(ourFault) || error.end
 const calmMs = 30_000;
 /** The last part of this time, in which all runs must start on time. */
 const punctualMs = 8_000;
-/** Enough time for all open work to end, and for old executions to be deleted after a restart. */
+/** Enough time for all open work to end, and for old attempts to be deleted after a restart. */
 const longCalmMs = scheduleLimits.clockSettlesMs + 5_000;
 /** Enough manual runs to fill the node, if the capacity that they use were never released. */
-const runsInCalm = fewExecutions;
+const runsInCalm = fewAttempts;
 const lookIntervalMs = 200;
 /** Without crashes, each due time is recorded within this time. */
 const recordedWithinMs = 2_000;
@@ -108,7 +108,7 @@ export class Storm {
     this.#addedRandom = random.fork('added');
     this.#retention = new RetentionWatch(this.tally);
     const isWatched = this.#longHang?.isWatched ?? seed % 2 === 0;
-    const under = new OneNode(this.simulation, isWatched, seed % 3 === 0 ? 0 : fewExecutions, (request, outcome) =>
+    const under = new OneNode(this.simulation, isWatched, seed % 3 === 0 ? 0 : fewAttempts, (request, outcome) =>
       this.#load.proposalEnded(request, outcome),
     );
     this.#under = under;

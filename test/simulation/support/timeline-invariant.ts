@@ -3,25 +3,25 @@ import type { RunList } from '../../../src/state/machine/reads.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { hadNoResult } from '../../../src/state/runs/attempts/ending-rows.ts';
-import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunRef } from '../../../src/state/runs/records.ts';
 
-/** Executions that start more than this after their due time are listed as late. */
+/** Attempts that start more than this after their due time are listed as late. */
 const lateNs = 1_000_000_000n;
 
 const lists: readonly RunList[] = ['all', 'open', 'succeeded', 'failed', 'lost', 'late', 'missed', 'skipped'];
 
-const describe = (list: RunList, at: bigint, { job, runStamp }: RunRef, execution: string | null = null): string =>
-  `${list} at ${at}: ${job} ${runStamp} ${execution}`;
+const describe = (list: RunList, at: bigint, { job, runStamp }: RunRef, attempt: string | null = null): string =>
+  `${list} at ${at}: ${job} ${runStamp} ${attempt}`;
 
-/** A result that arrives after the execution was recorded as lost replaces the loss. */
-function listOfEnded({ state, ending }: ExecutionRecord): RunList {
+/** A result that arrives after the attempt was recorded as lost replaces the loss. */
+function listOfEnded({ state, ending }: AttemptRecord): RunList {
   if (state.result === 'success') return 'succeeded';
   if (firstResultOf({ state }) !== 'lost') return 'failed';
   const hasOwnEnding = ending !== undefined && ending.code !== 'lost' && !hadNoResult({ ending });
   return state.type === 'corrected' && hasOwnEnding ? 'failed' : 'lost';
 }
 
-function* entriesOf(execution: ExecutionRecord): Generator<string> {
+function* entriesOf(execution: AttemptRecord): Generator<string> {
   const { stamp, node, state, cause, attempt, startedAtNs, finishedAtNs, scheduledAtMs } = execution;
   if (execution.wiped) return;
   const id = `${stamp}-${node}`;

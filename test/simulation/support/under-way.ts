@@ -9,7 +9,7 @@ export function countUnderWay(under: OneNode, tally: Tally): void {
   if (node.disk.journal.isFlushing) tally.count('crash while the journal was flushed');
   const begun = new Set(machine.begun.map(({ executionId }) => executionId));
   const running = new Set(machine.running);
-  under.read()?.eachOpenExecution(({ stamp, node: name }) => {
+  under.read()?.eachOpenAttempt(({ stamp, node: name }) => {
     const id = `${stamp}-${name}`;
     if (!begun.has(id)) tally.count('crash between a launch and its start');
     else if (!running.has(id)) tally.count('crash between an end and its record');

@@ -30,7 +30,7 @@ import { Fleet } from '../../../actors/fleet/fleet.ts';
 import { readSummary } from '../../../actors/notifier/summaries.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { runToCompletion } from '../../../src/common/time-slices.ts';
-import { executionId, type NodeName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { attemptIdOf, type NodeName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { CalendarOutcome } from '../../../src/importers/calendars/calendar-reader.ts';
 import { readCalendar } from '../../../src/importers/calendars/read-calendar.ts';
 import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
@@ -47,8 +47,8 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { accepts, demandTag, withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
-import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { BusyAttempt, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import { gatheredStream } from '../cli/gathered-stream.ts';
@@ -102,7 +102,7 @@ const silentSocket: WebSocketPort = {
 };
 
 /**
- * The API with the real state machine, in memory. Most requests are completed in the same turn. Executions only end
+ * The API with the real state machine, in memory. Most requests are completed in the same turn. Attempts only end
  * when the test ends them, for example with `runToEnd`.
  */
 export class ApiHarness {
@@ -111,7 +111,7 @@ export class ApiHarness {
   readonly counts = new Map<string, number>();
   /** Whether runs end as soon as a request waits for one. */
   endsRuns = false;
-  /** The output so far of each running execution, as returned by its node. */
+  /** The output so far of each running attempt, as returned by its node. */
   writtenSoFar: OutputSoFar | null = null;
   /** The file that the nodes have for each attempt. */
   wholeOutput: Uint8Array | null | 'away' = null;
@@ -179,7 +179,7 @@ export class ApiHarness {
   hasMailServer: boolean | undefined = true;
   mailServer = 'localhost:25';
   serversWithoutKey: readonly NodeName[] = [];
-  /** Requests that wait for the end of an execution that was stopped. Each function completes one of them. */
+  /** Requests that wait for the end of an attempt that was stopped. Each function completes one of them. */
   readonly stopping = new Set<() => void>();
   readonly waiting = new Map<Stamp, (outcome: Result<Stamp>) => void>();
 
@@ -524,7 +524,7 @@ export class ApiHarness {
         return () => this.waiting.clear();
       },
       importRecords: (source, items, done) => this.#import(source, items, done),
-      stop: (execution, awaitEnd, done) => this.#stop(execution, awaitEnd, done),
+      stop: (attempt, awaitEnd, done) => this.#stop(attempt, awaitEnd, done),
       propose: (command, done) => this.#apply(command, done),
       submit: (command, done) => {
         const failure = this.#takeFailure();
@@ -656,8 +656,8 @@ export class ApiHarness {
     return () => this.waiting.clear();
   }
 
-  /** If the request waits for the end of the execution, a function in `stopping` completes it. */
-  #stop({ job, stamp, node }: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void {
+  /** If the request waits for the end of the attempt, a function in `stopping` completes it. */
+  #stop({ job, stamp, node }: AttemptRecord, awaitEnd: boolean, done: Done<null>): () => void {
     const failure = this.#takeFailure();
     const nowNs = wallNsOf(this.state.nowMs);
     const result = failure === null ? this.state.apply({ type: 'stop', nowNs, job, stamp, node }) : null;
@@ -679,13 +679,13 @@ export class ApiHarness {
     return code === null || !isApiErrorCode(code) ? null : { ok: false, failure: { code, message: '' } };
   }
 
-  #busy(): BusyExecution[] {
+  #busy(): BusyAttempt[] {
     const jobs: string[] = [];
     this.state.reader.eachJob((job) => jobs.push(job.name));
     return jobs
       .flatMap((name) => this.state.running(name))
       .map((record) => ({
-        id: executionId(record.stamp, record.node),
+        id: attemptIdOf(record.stamp, record.node),
         job: record.job,
         node: record.node,
         runStamp: record.runStamp,

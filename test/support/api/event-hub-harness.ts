@@ -1,6 +1,6 @@
 import { EventHub } from '../../../actors/api/server/events/event-hub.ts';
 import { type EventFilter, topicBits } from '../../../actors/api/server/events/event-texts.ts';
-import { type ExecutionId, jobName, logIndex, nodeName, wallMs } from '../../../src/common/units.ts';
+import { type AttemptId, jobName, logIndex, nodeName, wallMs } from '../../../src/common/units.ts';
 import { type EventId, encodeChanges, parseId } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
@@ -74,7 +74,7 @@ export class EventHubHarness {
 
   output(offset: number, text: string, name = 'a'): void {
     this.hub.output({
-      id: `1-${name}` as ExecutionId,
+      id: `1-${name}` as AttemptId,
       job: jobName(name),
       node: nodeName('n0'),
       offset,

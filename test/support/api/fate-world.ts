@@ -52,7 +52,7 @@ export class FateWorld extends InboundWorld {
     };
   }
 
-  /** Starts what can start. Returns the order of each running execution, or what has started it. */
+  /** Starts what can start. Returns the order of each running attempt, or what has started it. */
   running(name = 'a'): readonly string[] {
     this.state.assignAll();
     return this.state
@@ -60,7 +60,7 @@ export class FateWorld extends InboundWorld {
       .map(({ input, startedBy }) => input?.params.order || (startedBy?.how ?? 'schedule'));
   }
 
-  /** Ends the running executions of a job a second later, and returns what `running` said about them. */
+  /** Ends the running attempts of a job a second later, and returns what `running` said about them. */
   end(outcome: 'success' | 'failed' = 'success', name = 'a'): readonly string[] {
     const ended = this.running(name);
     this.state.nowMs = wallMs(this.state.nowMs + 1_000);

@@ -31,7 +31,7 @@ export class Fleet extends FateWorld {
     this.state.apply({ type: 'assign', nowNs: wallNsOf(this.state.nowMs), items });
   }
 
-  /** Ends the running executions, and returns their nodes. */
+  /** Ends the running attempts, and returns their nodes. */
   finish(...failing: readonly string[]): readonly string[] {
     this.pass(1_000);
     const running = this.state.running('p');

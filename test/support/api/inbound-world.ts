@@ -36,7 +36,7 @@ export class InboundWorld extends ApiHarness {
     return jsonIn(this.send('GET', `/v1/jobs/a${suffix}`));
   }
 
-  /** The state and output of each execution, oldest first. */
+  /** The state and output of each attempt, oldest first. */
   get results(): readonly string[] {
     const { state } = this;
     return state.executions('a').map((one) => `${one.state.result}: ${Buffer.from(state.reader.output(one))}`);

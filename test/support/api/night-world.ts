@@ -1,7 +1,7 @@
 import { unevenPrevious } from '../../../actors/scheduler/core/due-times.ts';
 import {
+  attemptIdOf,
   epoch,
-  executionId,
   instantOfMs,
   jobName,
   nodeName,
@@ -13,9 +13,9 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import { RELEASE_011_LEVEL } from '../../../src/state/conversion/adopt-rules.ts';
 import { storedCalendarDays } from '../../../src/state/runs/chains/leaders.ts';
 import { ParentRuns } from '../../../src/state/runs/chains/parent-runs.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { compiled } from '../state/schedules.ts';
 import type { StateHarness } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
@@ -103,7 +103,7 @@ export class NightWorld {
   }
 
   notDone(): readonly string[] {
-    const runs = this.state.reader.jobNamesAfter('', 100).flatMap((job) => unrepeatedRuns(this.state.reader, job));
+    const runs = this.state.reader.jobNamesAfter('', 100).flatMap((job) => notDoneRuns(this.state.reader, job));
     return runs.map(
       ({ job, state, purpose }) => `${job} ${new Date(purpose.forMs).toISOString().slice(5, 10)} ${state}`,
     );
@@ -143,11 +143,11 @@ export class NightWorld {
     const { state } = this;
     state.assignAll();
     for (const name of state.reader.jobNamesAfter('', 100))
-      for (const attempt of state.job(name).executionsRunning > 0 ? state.running(name) : [])
+      for (const attempt of state.job(name).attemptsRunning > 0 ? state.running(name) : [])
         if (!this.#ends.has(attempt.stamp)) this.#begin(attempt);
   }
 
-  #begin(attempt: ExecutionRecord): void {
+  #begin(attempt: AttemptRecord): void {
     const { state } = this;
     const { job, stamp, node } = attempt;
     const dates = dateOfRun(state.reader, attempt, state.job(job));
@@ -158,7 +158,7 @@ export class NightWorld {
     const own = { [job]: date + this.mark };
     const end = (): void => {
       this.#ends.delete(stamp);
-      const current = state.reader.execution(jobName(job), executionId(stamp, node)) ?? attempt;
+      const current = state.reader.execution(jobName(job), attemptIdOf(stamp, node)) ?? attempt;
       state.finish(current, fails || current.stop !== null ? 'failed' : 'success', '', own);
     };
     this.#ends.set(stamp, { atMs: state.nowMs + minutes * MINUTE_MS, end });

@@ -1,7 +1,7 @@
 import { epoch, monoMs, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { startDuePlans } from '../state/due-plans.ts';
 import { finishItem } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
@@ -34,7 +34,7 @@ export class ReminderWorld {
   cancel = (key: string) => this.ask('DELETE', `${plansPath}/${key}`);
 
   /** Lets time pass, and then starts what is due. Returns the attempts that are running. */
-  start(ms: number): readonly ExecutionRecord[] {
+  start(ms: number): readonly AttemptRecord[] {
     const { state } = this;
     state.nowMs = wallMs(state.nowMs + ms);
     const times = [state.nowMs, monoMs(0), state.nowMs] as const;
@@ -57,7 +57,7 @@ export class ReminderWorld {
       for (let at = 0; at < running.length; at += 100) this.end(running.slice(at, at + 100));
   }
 
-  end(attempts: readonly ExecutionRecord[]): void {
+  end(attempts: readonly AttemptRecord[]): void {
     const { state } = this;
     state.nowMs = wallMs(state.nowMs + 1);
     const items = attempts.map((attempt) => {

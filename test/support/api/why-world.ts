@@ -13,7 +13,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord, Target } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Target } from '../../../src/state/runs/records.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
 
 /** The response to `GET /v1/jobs/:job/why`. */
@@ -144,7 +144,7 @@ export class WhyWorld {
     });
   }
 
-  /** A user stops the first running execution of a job. */
+  /** A user stops the first running attempt of a job. */
   stop(name: string): void {
     const [record] = this.running(name);
     if (record === undefined) throw new Error(`${name} is not running`);
@@ -158,11 +158,11 @@ export class WhyWorld {
     this.api.state.assignAll(nodes);
   }
 
-  running(name: string): readonly ExecutionRecord[] {
+  running(name: string): readonly AttemptRecord[] {
     return this.api.state.running(name);
   }
 
-  /** Ends the first running execution of a job, or the one that is given. */
+  /** Ends the first running attempt of a job, or the one that is given. */
   finish(name: string, end: End = {}, record = this.running(name)[0]): void {
     if (record === undefined) throw new Error(`${name} is not running`);
     const { tookMs = MINUTE_MS, outcome = 'success', ending, retryAt, startedAt } = end;

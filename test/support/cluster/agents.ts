@@ -6,7 +6,7 @@ import { agentOf, LinkedNode } from './linked-node.ts';
 export const clusterKeys: readonly Uint8Array[] = [new Uint8Array(16).fill(7)];
 
 /**
- * Starts agents that know the servers. When a server attaches to an agent, the agent reports that it has no executions.
+ * Starts agents that know the servers. When a server attaches to an agent, the agent reports that it has no attempts.
  */
 export async function startAgents(
   names: readonly string[],

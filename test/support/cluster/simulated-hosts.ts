@@ -34,7 +34,7 @@ export interface HostsWanted {
   readonly server: number;
 }
 
-/** An agent that runs no jobs. When a server attaches to it, it reports that it has no executions. */
+/** An agent that runs no jobs. When a server attaches to it, it reports that it has no attempts. */
 const idleExecutor = (name: string): ActorDefinition<ExecutorCommand, null, null> => ({
   mailbox: { capacity: 4_096, overflow: { policy: 'credit' } },
   start: (context) => {

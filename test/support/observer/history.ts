@@ -18,11 +18,11 @@ export interface ObservedStart {
   readonly atMs: number;
   /** The due time that was passed to the process. Null if the process doesn't know it. */
   readonly scheduledAtMs: number | null;
-  /** Other executions of the same job that were running at this time. */
+  /** Other attempts of the same job that were running at this time. */
   readonly beside: readonly string[];
 }
 
-/** The node's own record of due times without a start. If the execution was lost, it may have started. */
+/** The node's own record of due times without a start. If the attempt was lost, it may have started. */
 export interface Recorded {
   readonly job: string;
   readonly kind: 'missed' | 'skipped' | 'lost';

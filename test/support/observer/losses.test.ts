@@ -6,7 +6,7 @@ const deaths = { overMs: [10_000, 20_000], mostUnseen: 2, jobsSurvive: false };
 const lossesAt = (...timesMs: readonly number[]): Loss[] =>
   timesMs.map((startedAtMs) => ({ execution: `e${startedAtMs}`, startedAtMs }));
 
-describe('lost executions', () => {
+describe('lost attempts', () => {
   it('a lost run is not reported as an error if it started before a crash', () => {
     const losses = lossesAt(9_100, 9_200, 9_300, 9_400);
     expect(unexplainedLosses(losses, new Set(losses.map(({ execution }) => execution)), deaths)).toEqual([]);

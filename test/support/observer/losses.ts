@@ -1,14 +1,14 @@
-/** An execution that the node has recorded as lost. */
+/** An attempt that the node has recorded as lost. */
 export interface Loss {
   readonly execution: string;
   readonly startedAtMs: number;
 }
 
 export interface Deaths {
-  /** Time of each crash, in order. Executions that began before it may have been lost in it. */
+  /** Time of each crash, in order. Attempts that began before it may have been lost in it. */
   readonly overMs: readonly number[];
   /**
-   * Maximum number of executions per crash that may be lost without an observed start. They were recorded as started,
+   * Maximum number of attempts per crash that may be lost without an observed start. They were recorded as started,
    * but died before they could report it.
    */
   readonly mostUnseen: number;
@@ -17,7 +17,7 @@ export interface Deaths {
 }
 
 /**
- * Returns the lost executions that no crash explains:
+ * Returns the lost attempts that no crash explains:
  * - those that began after the last crash
  * - those whose start was observed, if started jobs survive a crash
  * - those without an observed start, if a crash has more of them than are possible. The node must still start work
@@ -25,7 +25,7 @@ export interface Deaths {
  */
 export function unexplainedLosses(
   losses: readonly Loss[],
-  seen: { has(execution: string): boolean },
+  seen: { has(attempt: string): boolean },
   { overMs, mostUnseen, jobsSurvive }: Deaths,
 ): Loss[] {
   const unseen = overMs.map((untilMs, at) => {

@@ -18,7 +18,7 @@ export class Observer {
   readonly ended = new Set<string>();
   readonly #pipe: string;
   readonly #socket: Socket;
-  /** Executions that have reported their start but not their end, by job. */
+  /** Attempts that have reported their start but not their end, by job. */
   readonly #open = new Map<string, ObservedAttempt[]>();
   #rest = '';
 
@@ -62,16 +62,16 @@ export class Observer {
     this.#open.set(reported.job, [...before, start]);
   }
 
-  #end(job: string, execution: string): void {
-    this.ended.add(execution);
-    const open = (this.#open.get(job) ?? []).filter((start) => start.execution !== execution);
+  #end(job: string, attempt: string): void {
+    this.ended.add(attempt);
+    const open = (this.#open.get(job) ?? []).filter((start) => start.execution !== attempt);
     this.#open.set(job, open);
   }
 }
 
 /**
  * Whether a process is still running. A killed process doesn't report its end, so this is looked up in /proc. The
- * execution ID shows whether the PID still belongs to the same process.
+ * attempt ID shows whether the PID still belongs to the same process.
  */
 function isRunning({ pid, execution }: ObservedAttempt): boolean {
   try {

@@ -1,7 +1,7 @@
 import { Keeper } from '../../../actors/executor/keeper/keeper.ts';
 import { Keepers } from '../../../actors/executor/keeper/keepers.ts';
 import { keeperEvent, keeperOrder } from '../../../actors/executor/keeper/messages.ts';
-import { type ExecutionId, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { type AttemptId, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { machineMs, systemTimers } from '../../../src/platform/timers.ts';
 import type { Executor } from '../../../src/state/jobs/executors.ts';
 import { MemoryLink } from '../fakes/memory-link.ts';
@@ -41,7 +41,7 @@ export function inKeeper(executor: Executor): Executor {
   });
   return {
     start: (request, { started = ignore, output, ended }) => {
-      const id = request.executionId as ExecutionId;
+      const id = request.executionId as AttemptId;
       const { outputLimitBytes } = request;
       return keepers.start(
         { id, stamp: 1n as Stamp, cause: 'manual', outputLimitBytes, needsLease: false },

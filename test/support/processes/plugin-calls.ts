@@ -2,7 +2,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createPluginRunner } from '../../../src/executors/plugins/runner.ts';
 import type { PluginResult, PluginRunner } from '../../../src/executors/plugins/types.ts';
-import type { ExecutionHandle } from '../../../src/state/jobs/executors.ts';
+import type { AttemptHandle } from '../../../src/state/jobs/executors.ts';
 
 /** The compiled scripts that a node uses, because other processes and threads can't load TypeScript. */
 export const pluginScripts = pathToFileURL(
@@ -17,7 +17,7 @@ export function dkronRunner(program: string, timeoutMs = 60_000): PluginRunner {
 }
 
 export interface ObservedCall {
-  readonly handle: ExecutionHandle;
+  readonly handle: AttemptHandle;
   readonly ended: Promise<PluginResult & { readonly text: string }>;
   /** Resolves when the output so far contains the text. */
   saw(text: string): Promise<void>;
@@ -25,7 +25,7 @@ export interface ObservedCall {
 
 let calls = 0;
 
-/** Calls a plugin as an execution does. */
+/** Calls a plugin as an attempt does. */
 export function callPlugin(
   runner: PluginRunner,
   message: Readonly<Record<string, unknown>>,

@@ -1,6 +1,6 @@
 import { createShellExecutor, type ShellExecutorOptions } from '../../../src/executors/shell/executor.ts';
 import { interpreterFor } from '../../../src/state/jobs/definition/script-config.ts';
-import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import type { AttemptHandle, Executor, ExecutorResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { ParentRun } from '../../../src/state/runs/chains/records.ts';
 import { sampleOf } from '../sample.ts';
 import { inKeeper } from './kept-executor.ts';
@@ -16,11 +16,11 @@ export function scriptConfig(command: string): Config {
   return { command, shell: 'true', ...(interpreter === null ? {} : { interpreter }) };
 }
 
-/** An execution that can be waited for. */
+/** An attempt that can be waited for. */
 export interface RunningJob {
-  readonly handle: ExecutionHandle;
+  readonly handle: AttemptHandle;
   readonly started: Promise<ProcessIdentity>;
-  readonly ended: Promise<ExecutionResult>;
+  readonly ended: Promise<ExecutorResult>;
   /** Resolves with the output so far, as soon as it contains the text. */
   saw(text: string): Promise<string>;
 }
@@ -33,7 +33,7 @@ function deferred<Value>(): { readonly promise: Promise<Value>; readonly resolve
   return { promise, resolve };
 }
 
-/** An executor whose executions can be waited for. */
+/** An executor whose attempts can be waited for. */
 export class ShellJobs {
   readonly executor: Executor;
   #count = 0;
@@ -48,7 +48,7 @@ export class ShellJobs {
     let written = '';
     const waiting: { readonly text: string; readonly seen: (output: string) => void }[] = [];
     const { promise: started, resolve: start } = deferred<ProcessIdentity>();
-    const { promise: ended, resolve: end } = deferred<ExecutionResult>();
+    const { promise: ended, resolve: end } = deferred<ExecutorResult>();
     const handle = this.executor.start(
       {
         executionId: this.idOf(this.#count),

@@ -6,8 +6,8 @@ import type { ProcessorCommand } from '../../../actors/processor/protocol.ts';
 import type { SchedulerCommand } from '../../../actors/scheduler/protocol.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   type JobName,
   jobName,
   monoMs,
@@ -92,16 +92,16 @@ const commands: Readonly<Record<string, Command>> = {
     for (const name of names) script.run(jobName(name), node);
   },
   /**
-   * end JOB... [failed] [on NODE...]: ends all executions of these jobs, or only those on these nodes. Their results are
+   * end JOB... [failed] [on NODE...]: ends all attempts of these jobs, or only those on these nodes. Their results are
    * recorded without delay, because a client subscribes to an output.
    */
   end: (script, words) => {
     script.end(words);
-    script.follow(executionId(stamp(0n), leader));
+    script.follow(attemptIdOf(stamp(0n), leader));
   },
   /** end-only JOB... [failed] [on NODE...]: like `end`, but results that aren't urgent wait. */
   'end-only': (script, words) => script.end(words),
-  /** follow JOB: a client follows the output of the running executions of this job. */
+  /** follow JOB: a client follows the output of the running attempts of this job. */
   follow: (script, [name]) => {
     for (const { id, job } of script.running()) if (job === name) script.follow(id);
   },
@@ -149,7 +149,7 @@ const leader = nodeName('leader');
  * scheduler and the log. The result of a command shows what happens to the jobs. `after` is the time since the command.
  */
 export class DispatcherScript implements NodeSurroundings {
-  readonly pods = new Set<ExecutionId>();
+  readonly pods = new Set<AttemptId>();
   #jobs = new JobScript();
   #dispatcher = new ActorHarness<DispatcherCommand>('dispatcher');
   readonly #nodes = new Map<string, ScriptedNode>();
@@ -378,13 +378,13 @@ export class DispatcherScript implements NodeSurroundings {
     this.#dispatcher.deliver({ ...run, ...input, notesRefusal: true });
   }
 
-  running(): readonly { readonly node: ScriptedNode; readonly id: ExecutionId; readonly job: string }[] {
+  running(): readonly { readonly node: ScriptedNode; readonly id: AttemptId; readonly job: string }[] {
     return [...this.#nodes.values()].flatMap((node) =>
       [...node.running.values()].map(({ id, job }) => ({ node, id, job })),
     );
   }
 
-  follow(id: ExecutionId): void {
+  follow(id: AttemptId): void {
     this.#dispatcher.deliver({ type: 'followOutput', id, watcher: localRef('page') });
   }
 
@@ -439,7 +439,7 @@ export class DispatcherScript implements NodeSurroundings {
 
   #showChange(change: Change): void {
     // Work without a node is usually assigned immediately. Then it isn't shown that it waits.
-    const begun = change.type === 'workOpened' ? change.work : change.type === 'executionOpened' ? change.start : null;
+    const begun = change.type === 'workOpened' ? change.work : change.type === 'attemptOpened' ? change.start : null;
     if (begun !== null)
       this.#events = this.#events.filter(({ atMs, unplaced }) => unplaced !== begun.runStamp || atMs < this.nowMs);
     if (change.type === 'launchNoted') {
@@ -517,7 +517,7 @@ export class DispatcherScript implements NodeSurroundings {
   }
 }
 
-/** Returns why an execution is lost, which is the first line of its output. */
+/** Returns why an attempt is lost, which is the first line of its output. */
 function lossText(output: Uint8Array): string {
   const [line = ''] = new TextDecoder().decode(output).split('\n');
   return line.replace(/^attempt lost: it/, ', because it');

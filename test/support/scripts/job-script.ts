@@ -26,7 +26,7 @@ import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { noRetry, retryPauses } from '../../../src/state/runs/launch/launch-rules.ts';
-import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { retryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
@@ -103,12 +103,12 @@ const commands: Readonly<Record<string, Command>> = {
       input: { params: {}, command: 'date' },
     }),
   /**
-   * finish JOB success|failed|lost|unrepeatable [on NODE]: ends the oldest running execution of a job, or the oldest one
+   * finish JOB success|failed|lost|unrepeatable [on NODE]: ends the oldest running attempt of a job, or the oldest one
    * on this node. `unrepeatable` is a failure that forbids a retry.
    */
   finish: (script, [name = '', outcome, ...where]) => script.finish(name, outcomeOf(outcome), where[1]),
   /**
-   * finish-again JOB success|failed|lost [on NODE]: reports the end of the newest finished execution of a job, or of the
+   * finish-again JOB success|failed|lost [on NODE]: reports the end of the newest finished attempt of a job, or of the
    * newest one on this node, a second time. They may have been deleted since.
    */
   'finish-again': (script, [name = '', outcome, ...where]) => script.finishAgain(name, outcomeOf(outcome), where[1]),
@@ -119,12 +119,12 @@ const commands: Readonly<Record<string, Command>> = {
    */
   retry: (script) => script.retry(),
   /**
-   * reassign JOB EPOCH: assigns the running executions to a new epoch of their nodes, because the nodes were restarted
-   * before the executions began.
+   * reassign JOB EPOCH: assigns the running attempts to a new epoch of their nodes, because the nodes were restarted
+   * before the attempts began.
    */
   reassign: (script, [name = '', life]) => script.reassign(name, Number(life)),
   /**
-   * prune JOB [TIME]: deletes the executions that exceed the retention count of a job, and those that ended before this
+   * prune JOB [TIME]: deletes the attempts that exceed the retention count of a job, and those that ended before this
    * time.
    */
   prune: (script, [name = '', before]) => {
@@ -132,14 +132,14 @@ const commands: Readonly<Record<string, Command>> = {
     script.apply({ type: 'prune', items: [{ job: jobName(name), endedBeforeMs }] });
   },
   /**
-   * stop JOB [on NODE]: stops the newest execution of a job, or the newest one on this node, even if it has already
+   * stop JOB [on NODE]: stops the newest attempt of a job, or the newest one on this node, even if it has already
    * ended.
    */
   stop: (script, [name = '', ...where]) => script.stop(name, where[1]),
   /** stop-run JOB: stops the latest run of a job that runs or waits, on all nodes. */
   'stop-run': (script, [name = '']) => script.stopRun(name),
   toggle: (script, [name = '']) => script.toggle(name),
-  /** delete JOB [kept|stopped]: deletes a job. Its running executions can be retained, or stopped. */
+  /** delete JOB [kept|stopped]: deletes a job. Its running attempts can be retained, or stopped. */
   delete: (script, [name = '', running]) =>
     script.apply({
       type: 'deleteJob',
@@ -188,7 +188,7 @@ const commands: Readonly<Record<string, Command>> = {
   /** restart: simulates a restart of the server. Only committed data is preserved. */
   restart: (script) => script.harness.restart(),
   jobs: (script) => script.showJobs(),
-  executions: (script, [name = '']) => script.showExecutions(name),
+  executions: (script, [name = '']) => script.showAttempts(name),
   notes: (script, [name = '']) => script.showNotes(name),
   /** results JOB: shows the stored results of the job's due times. */
   results: (script, [name = '']) => script.showResults(name),
@@ -200,8 +200,8 @@ export class JobScript {
   harness = new StateHarness();
   #result: string[] = [];
   #backup: Uint8Array = new Uint8Array();
-  /** The executions that have ended, even if their records were deleted. */
-  readonly #ended: ExecutionRecord[] = [];
+  /** The attempts that have ended, even if their records were deleted. */
+  readonly #ended: AttemptRecord[] = [];
 
   play(line: string): readonly string[] {
     const [name = '', ...words] = wordsOf(line);
@@ -283,14 +283,14 @@ export class JobScript {
   }
 
   finishAgain(name: string, outcome: Outcome, node: string | undefined): void {
-    const isMeant = (one: ExecutionRecord): boolean =>
+    const isMeant = (one: AttemptRecord): boolean =>
       one.job === name && one.state.result !== 'running' && (node === undefined || one.node === node);
     const record = this.harness.executions(name).findLast(isMeant) ?? this.#ended.findLast(isMeant);
     if (record === undefined) throw new Error(`no execution of ${name} has ended`);
     this.#end(record, outcome);
   }
 
-  #end(record: ExecutionRecord, outcome: Outcome): void {
+  #end(record: AttemptRecord, outcome: Outcome): void {
     this.#ended.push({ ...record, state: plainStates[outcome === 'unrepeatable' ? 'failed' : outcome] });
     const { job, stamp, node, startedAtNs } = record;
     const end = { job, stamp, node, startedAtNs, finishedAtNs: this.nowNs };
@@ -386,7 +386,7 @@ export class JobScript {
     this.say(...lines);
   }
 
-  showExecutions(name: string): void {
+  showAttempts(name: string): void {
     const lines = this.harness.executions(name).map((record) => {
       const late = record.state.type === 'corrected' ? `, late: ${record.state.result}` : '';
       const stop = record.stop === null ? '' : `, stop: ${record.stop}`;
@@ -396,10 +396,10 @@ export class JobScript {
   }
 
   runFailed(name: string, targets: readonly Target[]): void {
-    const executions = this.harness.executions(name);
-    const first = executions.at(-1)?.runStamp;
+    const attempts = this.harness.executions(name);
+    const first = attempts.at(-1)?.runStamp;
     if (first === undefined) throw new Error(`${name} has not run`);
-    const ended = executions.filter(({ runStamp, state }) => runStamp === first && state.result === 'success');
+    const ended = attempts.filter(({ runStamp, state }) => runStamp === first && state.result === 'success');
     const series = { first, succeeded: ended.map(({ node }) => node) };
     this.apply({ type: 'run', nowNs: this.nowNs, name: jobName(name), targets, series });
   }
@@ -568,11 +568,11 @@ function changeText(change: Change): string | null {
     case 'jobRenamed':
       return `${change.name}: now ${change.to}`;
     case 'launchBegan':
-      // The changes for its executions contain the same information.
+      // The changes for its attempts contain the same information.
       return null;
     case 'workOpened':
       return `${change.work.job}: ${workText(change.work)}`;
-    case 'executionOpened': {
+    case 'attemptOpened': {
       const { job, attempt, epoch: life, cause, stop, assignedAtNs, scheduledAtMs } = change.start;
       const words = [`${job}: start ${idText(change.start)}`, `attempt ${attempt}`, `epoch ${life}`, cause];
       if (assignedAtNs < wallNsOf(scheduledAtMs)) words.push(`begins ${timeText(scheduledAtMs)}`);
@@ -580,18 +580,18 @@ function changeText(change: Change): string | null {
         words.push(`for ${timeText(scheduledAtMs)}`);
       return [...words, ...(stop === null ? [] : ['not to begin'])].join(', ');
     }
-    case 'executionEnded': {
+    case 'attemptEnded': {
       const [stamp = '', node = ''] = change.id.split('-');
       const surplus = change.hasSurplus ? ', more than it keeps' : '';
       return `${change.job}: ${idText({ stamp: BigInt(stamp), node })} ended, ${change.outcome}${surplus}`;
     }
-    case 'executionStopping': {
+    case 'attemptStopping': {
       const [stamp = '', node = ''] = change.id.split('-');
       return `${change.job}: stop ${idText({ stamp: BigInt(stamp), node })}, ${change.reason}`;
     }
-    case 'executionWaiting':
+    case 'attemptWaiting':
       return `${change.job} waits for: ${change.reason}`;
-    case 'executionDropped': {
+    case 'attemptDropped': {
       const [stamp = '', node = ''] = change.id.split('-');
       return `${idText({ stamp: BigInt(stamp), node })} is nobody's any more`;
     }
@@ -604,7 +604,7 @@ function changeText(change: Change): string | null {
     case 'problemChanged':
     case 'jobEvent':
     case 'duePassed':
-    case 'executionDetached':
+    case 'attemptDetached':
       return null;
     case 'pauseChanged':
       return `pause ${change.pause.id} ${change.how}`;

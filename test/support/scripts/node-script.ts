@@ -25,15 +25,15 @@ const commands: Readonly<Record<string, Command>> = {
   leave: (script) => script.restart('leave'),
   /** clock SECONDS: changes the wall clock by this time, which may be negative. */
   clock: (script, [seconds]) => script.setClock(Number(seconds)),
-  /** executions JOB: shows all stored executions of a job, the oldest first. */
+  /** attempts JOB: shows all stored attempts of a job, the oldest first. */
   executions: (script, [name = '']) => script.executions(name),
   /** launches STATE: shows the launches that the API returns for this state. */
   launches: (script, [state = '']) => script.launches(state),
-  /** stop JOB: stops the oldest running execution of a job. */
+  /** stop JOB: stops the oldest running attempt of a job. */
   stop: (script, [name = '']) => script.stop(name),
 };
 
-interface ShownExecution {
+interface ShownAttempt {
   readonly id: string;
   readonly success: boolean;
   readonly attempt: number;
@@ -57,7 +57,7 @@ export class NodeScript {
   #shownStarts = 0;
   #shownRunning = new Map<string, string>();
   readonly #numbers = new Map<string, number>();
-  /** The job of each execution that has a number. */
+  /** The job of each attempt that has a number. */
   readonly #jobs = new Map<string, string>();
 
   constructor() {
@@ -123,7 +123,7 @@ export class NodeScript {
 
   executions(name: string): void {
     const { text } = this.#request('GET', `/v1/jobs/${name}/executions?_sort=started_at&_order=ASC`, '');
-    for (const { id, success, attempt, finished_at: finishedAt, output } of JSON.parse(text) as ShownExecution[]) {
+    for (const { id, success, attempt, finished_at: finishedAt, output } of JSON.parse(text) as ShownAttempt[]) {
       const outcome = finishedAt.startsWith('0001') ? 'running' : success ? 'success' : 'failed';
       const shown = output === undefined || output === '' ? '' : `: ${output.trim().replaceAll('\n', ' | ')}`;
       this.#show(`${this.#nameOf(name, id)}, attempt ${attempt}, ${outcome}${shown}`);
@@ -140,7 +140,7 @@ export class NodeScript {
 
   stop(name: string): void {
     const { text } = this.#request('GET', `/v1/jobs/${name}/executions?_sort=started_at&_order=ASC`, '');
-    const running = (JSON.parse(text) as ShownExecution[]).find((each) => each.finished_at.startsWith('0001'));
+    const running = (JSON.parse(text) as ShownAttempt[]).find((each) => each.finished_at.startsWith('0001'));
     assert(running !== undefined, `no execution of ${name} is running`);
     this.#requestAndShow('POST', `/v1/jobs/${name}/executions/${running.id}/stop`, '');
   }
@@ -186,7 +186,7 @@ export class NodeScript {
     }
   }
 
-  /** Returns a short name: `job#2` is the second execution of the job. */
+  /** Returns a short name: `job#2` is the second attempt of the job. */
   #nameOf(job: string, id: string): string {
     const known = this.#numbers.get(id);
     const number = known ?? [...this.#numbers.keys()].filter((other) => this.#jobs.get(other) === job).length + 1;

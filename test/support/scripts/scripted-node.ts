@@ -3,16 +3,8 @@ import { Worker } from '../../../actors/executor/core/worker.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../actors/executor/protocol.ts';
 import type { Member } from '../../../actors/membership/protocol.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
-import {
-  type ExecutionId,
-  epoch,
-  type JobName,
-  type Now,
-  nodeName,
-  type Term,
-  term,
-} from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { type AttemptId, epoch, type JobName, type Now, nodeName, type Term, term } from '../../../src/common/units.ts';
+import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import { memberOf } from '../cluster/members.ts';
 
 /** What the nodes need from the script. */
@@ -24,7 +16,7 @@ export interface NodeSurroundings {
   /** Shows what happens to a job on a node. */
   show(job: JobName, what: string, node: string, details?: string): void;
   /** Runs that a node has started as Kubernetes Jobs. They survive their node. */
-  readonly pods: Set<ExecutionId>;
+  readonly pods: Set<AttemptId>;
 }
 
 const HOUR_MS = 3_600_000;
@@ -35,7 +27,7 @@ const HOUR_MS = 3_600_000;
  */
 export class ScriptedNode {
   readonly name: string;
-  readonly running = new Map<ExecutionId, ExecutionStart>();
+  readonly running = new Map<AttemptId, AttemptStart>();
   tags: StringMap = {};
   /** Messages between the leader and a node without a link are lost. */
   hasLink = true;
@@ -50,7 +42,7 @@ export class ScriptedNode {
     term: term(0),
     clusterId: null,
   };
-  readonly #entries = new Map<ExecutionId, JournalEntry>();
+  readonly #entries = new Map<AttemptId, JournalEntry>();
   #boots = 1;
   /** True if the process has ended after `shutDown`. */
   #hasStopped = false;
@@ -141,8 +133,8 @@ export class ScriptedNode {
     this.tick();
   }
 
-  /** Ends an execution. The job writes nothing. */
-  end(id: ExecutionId, error: string): void {
+  /** Ends an attempt. The job writes nothing. */
+  end(id: AttemptId, error: string): void {
     if (!this.running.delete(id)) return;
     this.#surroundings.pods.delete(id);
     const output = new Uint8Array();
@@ -206,7 +198,7 @@ export class ScriptedNode {
     }
   }
 
-  #begin(start: ExecutionStart): void {
+  #begin(start: AttemptStart): void {
     const { id, job, attempt, executor, cause, scheduledAtMs } = start;
     this.running.set(id, start);
     const { pods, now, show } = this.#surroundings;

@@ -3,22 +3,22 @@ import {
   type KubernetesExecutorOptions,
 } from '../../../src/executors/kubernetes/executor.ts';
 import { kubernetesJobName } from '../../../src/executors/kubernetes/job-manifest.ts';
-import type { ExecutionRequest, ExecutionResult, Executor } from '../../../src/state/jobs/executors.ts';
+import type { AttemptRequest, Executor, ExecutorResult } from '../../../src/state/jobs/executors.ts';
 import { noProgress, type OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import type { KubernetesCluster } from './kubernetes.ts';
 
 export interface KubernetesRun {
-  readonly request: ExecutionRequest;
+  readonly request: AttemptRequest;
   /** The name of the Kubernetes Job. */
   readonly name: string;
   /** Everything that was printed so far. */
   output: string;
   progress: OutsideProgress;
-  readonly ended: Promise<ExecutionResult>;
+  readonly ended: Promise<ExecutorResult>;
   stop(graceMs: number): void;
 }
 
-/** Runs executions in a test cluster, with executors but without nodes. */
+/** Runs attempts in a test cluster, with executors but without nodes. */
 export class KubernetesRuns {
   readonly #cluster: KubernetesCluster;
   readonly #opened: Executor[] = [];
@@ -42,9 +42,9 @@ export class KubernetesRuns {
     return executor;
   }
 
-  start(executor: Executor, config: ExecutionRequest['config'], more: Partial<ExecutionRequest> = {}): KubernetesRun {
+  start(executor: Executor, config: AttemptRequest['config'], more: Partial<AttemptRequest> = {}): KubernetesRun {
     this.#lastStamp += 1n;
-    const request: ExecutionRequest = {
+    const request: AttemptRequest = {
       executionId: `${this.#lastStamp}-node1`,
       jobName: 'backup',
       scheduledAtMs: 0,
@@ -54,7 +54,7 @@ export class KubernetesRuns {
       ...more,
     };
     this.#started.push({ executor, id: request.executionId });
-    let end: (result: ExecutionResult) => void = () => undefined;
+    let end: (result: ExecutorResult) => void = () => undefined;
     const run: KubernetesRun = {
       request,
       name: kubernetesJobName(request),

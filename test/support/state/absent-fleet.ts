@@ -129,7 +129,7 @@ export class AbsentFleet {
     state.apply(command);
     const starts = state.changes
       .slice(first)
-      .flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+      .flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
     endAttempts(
       state,
       starts.flatMap(({ job, id }) => state.reader.execution(job, id) ?? []),

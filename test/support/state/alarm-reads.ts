@@ -13,7 +13,7 @@ export const alarmReads = (reader: StateReader) => ({
   job: reader.job.bind(reader),
   jobsAfter: reader.jobsAfter.bind(reader),
   raisedAlarms: (name: JobName) => raisedAlarms(reader, name),
-  openExecutions: reader.openExecutions.bind(reader),
+  openAttempts: reader.openAttempts.bind(reader),
   pauses: () => reader.list('schedulePauses'),
   notes: reader.notes.bind(reader),
   waitingWork: reader.waitingWork.bind(reader),

@@ -11,7 +11,7 @@ export const createDispatcherCore = (): DispatcherCore =>
     scan: () => undefined,
     single: () => undefined,
     execution: () => undefined,
-    executionsOfRun: () => [],
+    attemptsByRun: () => [],
   });
 
 export const initialState = (fields: Partial<InitialState> = {}): InitialState => ({

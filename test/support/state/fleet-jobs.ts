@@ -1,7 +1,7 @@
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts';
 import { instanceName } from '../../../src/state/jobs/instances/names.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { finishItem, type StateHarness } from './state-harness.ts';
 
 export const hostName = (at: number): string => `h-${String(at).padStart(4, '0')}`;
@@ -11,7 +11,7 @@ export const hostNames = (count: number): readonly string[] => Array.from({ leng
 export type ErrorOn = (node: string) => string | null | undefined;
 
 /** Ends these attempts with one command. */
-export function endAttempts(state: StateHarness, attempts: readonly ExecutionRecord[], errorOn: ErrorOn): void {
+export function endAttempts(state: StateHarness, attempts: readonly AttemptRecord[], errorOn: ErrorOn): void {
   const items = attempts.flatMap((attempt) => {
     const error = errorOn(attempt.node);
     if (error === undefined) return [];
@@ -67,7 +67,7 @@ export function runInstances(
   const started = state.changes
     .slice(first)
     .flatMap((change) =>
-      change.type === 'executionOpened' ? (state.reader.execution(change.start.job, change.start.id) ?? []) : [],
+      change.type === 'attemptOpened' ? (state.reader.execution(change.start.job, change.start.id) ?? []) : [],
     );
   endAttempts(state, started, errorOn);
 }

@@ -4,11 +4,11 @@ import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
-import { planChosenRuns, planUnrepeated, type RerunPlan } from '../../../src/state/reruns/plan.ts';
+import { planChosenRuns, planNotDone, type RerunPlan } from '../../../src/state/reruns/plan.ts';
 import type { AttemptResult } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { notDoneParts } from '../../../src/state/runs/not-done/long-lists.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { StateHarness } from './state-harness.ts';
 
 const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
@@ -118,7 +118,7 @@ export class OwedWork extends StateHarness {
   }
 
   get listed(): readonly string[] {
-    return [...unrepeatedParts(this.reader)]
+    return [...notDoneParts(this.reader)]
       .flat()
       .map(
         ({ job, purpose, state, nodes }) =>
@@ -129,8 +129,8 @@ export class OwedWork extends StateHarness {
   /** Plans a rerun of all listed work, or of the listed runs of one job as if the user had selected each. */
   plan(chosenJob?: string): RerunPlan {
     const sources = { state: this.reader, rules, nowMs: this.nowMs };
-    if (chosenJob === undefined) return planOf(planUnrepeated(sources, unrepeatedParts(this.reader), planner));
-    return planOf(planChosenRuns(sources, unrepeatedRuns(this.reader, jobName(chosenJob)), planner));
+    if (chosenJob === undefined) return planOf(planNotDone(sources, notDoneParts(this.reader), planner));
+    return planOf(planChosenRuns(sources, notDoneRuns(this.reader, jobName(chosenJob)), planner));
   }
 
   rerun({ id, steps } = this.plan()): void {
@@ -140,7 +140,7 @@ export class OwedWork extends StateHarness {
 
   dismiss(name: string, count = Number.POSITIVE_INFINITY): void {
     const job = jobName(name);
-    const works = unrepeatedRuns(this.reader, job)
+    const works = notDoneRuns(this.reader, job)
       .slice(0, count)
       .map(({ purpose: { forMs, id } }) => ({ forMs, id }));
     this.apply({ type: 'dismiss', nowMs: this.nowMs, items: [{ job, works, includesCounted: false }] });

@@ -8,10 +8,10 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { isSameWork, repairing } from '../../../src/state/runs/launch/purposes.ts';
+import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { readPlan } from '../../../src/state/runs/planned/find-plan.ts';
 import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from './backups.ts';
 import { startDuePlans } from './due-plans.ts';
 import { withEnding } from './endings.ts';
@@ -35,7 +35,7 @@ export class PlanHistory {
   readonly #level: number;
   readonly #settings: Partial<SubmittedJob>;
   readonly #keys = new Map<Stamp, string>();
-  readonly #lost: ExecutionRecord[] = [];
+  readonly #lost: AttemptRecord[] = [];
   #backup: {
     readonly bytes: Uint8Array;
     readonly accepted: readonly string[];
@@ -173,7 +173,7 @@ export class PlanHistory {
         this.#end(attempt, this.#pick('success', 'failed', 'failed', 'failed', 'lost'));
   }
 
-  #end(attempt: ExecutionRecord, outcome: FinishItem['outcome']): void {
+  #end(attempt: AttemptRecord, outcome: FinishItem['outcome']): void {
     const { nowMs } = this.state;
     // An attempt that is being stopped can still do the work.
     if (outcome === 'success' && attempt.stop !== null) this.excused.add(this.#keys.get(attempt.runStamp) ?? '');
@@ -226,7 +226,7 @@ export class PlanHistory {
   }
 
   #dismiss(): void {
-    const listed = this.#any(unrepeatedRuns(this.state.reader, this.job));
+    const listed = this.#any(notDoneRuns(this.state.reader, this.job));
     if (listed === undefined) return;
     this.excused.add(listed.purpose.key ?? '');
     const items = [{ job: this.job, works: [listed.purpose], includesCounted: false }];
@@ -237,7 +237,7 @@ export class PlanHistory {
     const { job } = this;
     // Like the plan of a rerun, this leaves out the work that an earlier one is still repeating.
     const open = this.state.reader.openRuns(job).flatMap(({ purpose }) => purpose ?? []);
-    const idle = unrepeatedRuns(this.state.reader, job).filter(
+    const idle = notDoneRuns(this.state.reader, job).filter(
       ({ purpose }) => !open.some((one) => isSameWork(one, purpose)),
     );
     const steps = idle.map(

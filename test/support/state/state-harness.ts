@@ -27,11 +27,11 @@ import { RecordReader } from '../../../src/state/machine/record-reader.ts';
 import { RecordSum } from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
-import type { Measurements } from '../../../src/state/runs/attempts/execution-result.ts';
+import type { Measurements } from '../../../src/state/runs/attempts/attempt-result.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { refusedEventError } from '../../../src/state/runs/planned/plan-ledger.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
-import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { withEndings } from './endings.ts';
 import { testZones } from './schedules.ts';
@@ -49,9 +49,9 @@ export const submitted = (name: string, fields: Partial<SubmittedJob> = {}): Sub
   ...fields,
 });
 
-/** The execution ends 5 ms after its start. If it is retried, the retry is due in one second. */
+/** The attempt ends 5 ms after its start. If it is retried, the retry is due in one second. */
 export function finishItem(
-  record: ExecutionRecord,
+  record: AttemptRecord,
   outcome: FinishItem['outcome'],
   output: string | Uint8Array,
   nowMs: WallMs,
@@ -180,7 +180,7 @@ export class StateHarness {
   }
 
   finish(
-    record: ExecutionRecord,
+    record: AttemptRecord,
     outcome: FinishItem['outcome'],
     output: string | Uint8Array = '',
     values?: StringMap,
@@ -196,7 +196,7 @@ export class StateHarness {
     });
   }
 
-  /** Launches a job on `count` nodes, and completes all of its executions. */
+  /** Launches a job on `count` nodes, and completes all of its attempts. */
   runOnMany(name: string, count: number): void {
     this.nowMs = wallMs(this.nowMs + 1_000);
     this.launch(
@@ -207,7 +207,7 @@ export class StateHarness {
     this.finishAll(name);
   }
 
-  /** Lets all running executions of a job succeed with one command. */
+  /** Lets all running attempts of a job succeed with one command. */
   finishAll(name: string): void {
     const items = this.running(name).map((record) => finishItem(record, 'success', 'out', this.nowMs));
     this.apply({ type: 'finish', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
@@ -251,11 +251,11 @@ export class StateHarness {
     return job;
   }
 
-  executions(name: string): readonly ExecutionRecord[] {
+  executions(name: string): readonly AttemptRecord[] {
     return this.reader.executions(jobName(name));
   }
 
-  running(name: string): ExecutionRecord[] {
+  running(name: string): AttemptRecord[] {
     return this.executions(name).filter((record) => record.state.result === 'running');
   }
 

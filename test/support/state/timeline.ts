@@ -1,13 +1,13 @@
-import { executionId, wallNsOf } from '../../../src/common/units.ts';
-import { isLateExecution, type RunList } from '../../../src/state/machine/reads.ts';
+import { attemptIdOf, wallNsOf } from '../../../src/common/units.ts';
+import { isLateAttempt, type RunList } from '../../../src/state/machine/reads.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { type ExecutionRecord, noteOf, type RunRef } from '../../../src/state/runs/records.ts';
+import { type AttemptRecord, noteOf, type RunRef } from '../../../src/state/runs/records.ts';
 import { endStateOf } from '../../../src/state/runs/results/run-results.ts';
 
 export const runLists: readonly RunList[] = ['all', 'open', 'succeeded', 'failed', 'lost', 'late', 'missed', 'skipped'];
 
-const lineOf = (list: RunList, at: bigint, { job, runStamp }: RunRef, execution: string | null = null): string =>
-  `${list} ${at} ${job} ${runStamp} ${execution}`;
+const lineOf = (list: RunList, at: bigint, { job, runStamp }: RunRef, attempt: string | null = null): string =>
+  `${list} ${at} ${job} ${runStamp} ${attempt}`;
 
 /** Returns the entries of the timeline, and those that it should have according to the stored runs. */
 export function readTimeline(reader: StateReader): {
@@ -20,10 +20,10 @@ export function readTimeline(reader: StateReader): {
       .map((entry) => lineOf(list, entry.at, entry, entry.execution)),
   );
   const expected: string[] = [];
-  const addExecution = (record: ExecutionRecord): void => {
-    const [result, id] = [endStateOf(record), executionId(record.stamp, record.node)];
+  const storeAttempt = (record: AttemptRecord): void => {
+    const [result, id] = [endStateOf(record), attemptIdOf(record.stamp, record.node)];
     if (result !== null) expected.push(lineOf(result, record.finishedAtNs, record, id));
-    if (isLateExecution(record)) expected.push(lineOf('late', record.stamp, record, id));
+    if (isLateAttempt(record)) expected.push(lineOf('late', record.stamp, record, id));
   };
   const belongsToJob = (key: string): boolean => !key.startsWith('\0');
   reader.scan('runs', '', (key, run) => {
@@ -31,11 +31,11 @@ export function readTimeline(reader: StateReader): {
     expected.push(lineOf('all', run.runStamp, run));
     if (run.result === null) expected.push(lineOf('open', run.runStamp, run));
     if (run.absence !== undefined) expected.push(lineOf(noteOf(run).result, wallNsOf(run.absence.toMs), run));
-    for (const attempt of run.attempts) addExecution(attempt);
+    for (const attempt of run.attempts) storeAttempt(attempt);
     return true;
   });
   reader.scan('attempts', '', (key, attempt) => {
-    if (belongsToJob(key)) addExecution(attempt);
+    if (belongsToJob(key)) storeAttempt(attempt);
     return true;
   });
   return { stored: stored.sort(), expected: expected.sort() };

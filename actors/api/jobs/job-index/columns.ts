@@ -307,8 +307,8 @@ export class JobColumns {
   readonly paused = new FlagColumn();
   readonly blocked = new FlagColumn();
   readonly failureWays = new NumberColumn();
-  readonly unrepeated = new FlagColumn();
-  readonly unrepeatedUntilMs = new NumberColumn();
+  readonly notDone = new FlagColumn();
+  readonly notDoneUntilMs = new NumberColumn();
   /** Whether the slot contains a job. */
   readonly alive = new FlagColumn();
   #capacity = 0;
@@ -332,8 +332,8 @@ export class JobColumns {
     this.paused.set(slot, job.isPaused);
     this.blocked.set(slot, job.isBlocked);
     this.failureWays.set(slot, job.failureWays);
-    this.unrepeated.set(slot, job.unrepeatedUntilMs > 0);
-    this.unrepeatedUntilMs.set(slot, job.unrepeatedUntilMs);
+    this.notDone.set(slot, job.notDoneUntilMs > 0);
+    this.notDoneUntilMs.set(slot, job.notDoneUntilMs);
     this.alive.set(slot, true);
     return {
       displayname: this.displayKeys.set(slot, sortKey(job.displayname)),
@@ -358,10 +358,10 @@ export class JobColumns {
   #grow(capacity: number): void {
     this.#capacity = capacity;
     for (const column of [this.disabled, this.paused, this.blocked, this.failureWays]) column.grow(capacity);
-    for (const column of [this.unrepeated, this.ephemeral, this.alive]) column.grow(capacity);
+    for (const column of [this.notDone, this.ephemeral, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);
-    for (const column of [this.successCounts, this.errorCounts, this.unrepeatedUntilMs]) column.grow(capacity);
+    for (const column of [this.successCounts, this.errorCounts, this.notDoneUntilMs]) column.grow(capacity);
     for (const column of [this.lastSuccesses, this.lastErrors, this.nexts]) column.grow(capacity);
   }
 }

@@ -202,7 +202,7 @@ function keepCommon(marks: Uint8Array, others: Uint8Array): number {
 type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end' | 'after'>;
 
 /**
- * Returns when an execution of the job last ended, successfully or not. For jobs that never ran, returns the Unix
+ * Returns when an attempt of the job last ended, successfully or not. For jobs that never ran, returns the Unix
  * epoch, so that they come first.
  */
 function lastRunOf({ lastSuccesses, lastErrors }: JobColumns, slot: Slot): Instant {
@@ -238,10 +238,10 @@ export interface EndCounts {
   readonly failures: number;
 }
 
-/** Orders of jobs by the end of an execution: of any, the last successful one, or the last failed one. */
+/** Orders of jobs by the end of an attempt: of any, the last successful one, or the last failed one. */
 export type EndOrder = Extract<JobSortField, 'last_run' | 'last_success' | 'last_error'>;
 
-/** A job, and the Unix time in seconds at which such an execution last ended. */
+/** A job, and the Unix time in seconds at which such an attempt last ended. */
 export interface EndedJob {
   readonly name: JobName;
   readonly at: number;
@@ -421,7 +421,7 @@ export class JobIndex {
     }));
   }
 
-  /** The jobs whose executions ended last, most recent first. Jobs for which `isWanted` returns false don't count. */
+  /** The jobs whose attempts ended last, most recent first. Jobs for which `isWanted` returns false don't count. */
   latestEnded(by: EndOrder, limit: number, isWanted = (_: JobName): boolean => true): readonly EndedJob[] {
     const slots = this.#orders[by].slots();
     const { lastSuccesses, lastErrors, names } = this.#columns;
@@ -551,9 +551,9 @@ export class JobIndex {
     return jobs;
   }
 
-  /** The jobs with unrepeated runs that may have expired. */
+  /** The jobs with runs that are not done that may have expired. */
   withExpiredRuns(nowMs: number): readonly JobName[] {
-    const { unrepeatedUntilMs: untilMs, alive } = this.#columns;
+    const { notDoneUntilMs: untilMs, alive } = this.#columns;
     const slots: Slot[] = [];
     for (let slot = 0; slot < this.#slotCount; slot += 1)
       if (untilMs.get(slot) > 0 && untilMs.get(slot) <= nowMs && alive.get(slot)) slots.push(slot);
@@ -645,11 +645,11 @@ export class JobIndex {
 
   /** The cheapest conditions come first. */
   #conditions(filter: Filter): readonly Condition[] {
-    const { disabled, status, owner, tags, metadata, search, words = [], prefix, hasUnrepeated, isBlocked } = filter;
+    const { disabled, status, owner, tags, metadata, search, words = [], prefix, hasNotDone, isBlocked } = filter;
     const columns = this.#columns;
     const conditions: Condition[] = [];
     if (disabled !== null) conditions.push(equal(columns.disabled, disabled));
-    if (hasUnrepeated) conditions.push(this.#orAmong(equal(columns.unrepeated, true), filter.withUndoneInstances));
+    if (hasNotDone) conditions.push(this.#orAmong(equal(columns.notDone, true), filter.withUndoneInstances));
     if (isBlocked) conditions.push(equal(columns.blocked, true));
     if (status !== null) conditions.push(equal(columns.statuses, status));
     if (owner !== null) conditions.push(equal(columns.owners, owner));

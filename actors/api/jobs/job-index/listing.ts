@@ -184,7 +184,7 @@ const isOfAllByName = ({
   owner,
   status,
   disabled,
-  hasUnrepeated,
+  hasNotDone,
   isBlocked,
   place,
   after,
@@ -194,7 +194,7 @@ const isOfAllByName = ({
   sort === 'name' &&
   search === '' &&
   prefix === '' &&
-  !hasUnrepeated &&
+  !hasNotDone &&
   !isBlocked &&
   metadata.length + tags.length + words.length === 0 &&
   [owner, status, disabled].every((filter) => filter === null);

@@ -1,6 +1,6 @@
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   type JobName,
   type NodeName,
   type WallMs,
@@ -234,11 +234,11 @@ export const jobOnNode = ({ name, perNode }: Job, node: NodeName): JobName =>
 const latestResultOf = ({ failuresInRow, lastFailure, lastSuccess }: NodeRow) =>
   failuresInRow > 0 ? lastFailure : lastSuccess;
 
-function attemptOfState({ row, state }: JobNode): ExecutionId | undefined {
+function attemptOfState({ row, state }: JobNode): AttemptId | undefined {
   const slow = state === 'slow' ? row.alarms.find(({ event }) => event === 'slow') : undefined;
   const latest = latestResultOf(row);
   return (
-    (slow?.execution as ExecutionId | undefined) ?? (latest === null ? undefined : executionId(latest.stamp, row.node))
+    (slow?.execution as AttemptId | undefined) ?? (latest === null ? undefined : attemptIdOf(latest.stamp, row.node))
   );
 }
 
@@ -247,7 +247,7 @@ export function jobNodeJson(job: Job, jobNode: JobNode): ValueOf<typeof jobNodeS
   const { node, lastSuccess, lastFailure } = row;
   const endedJson = ({ atMs, stamp }: NonNullable<typeof lastSuccess>) => ({
     at: timeOf(atMs),
-    execution: executionId(stamp, node),
+    execution: attemptIdOf(stamp, node),
   });
   return {
     node,
@@ -282,7 +282,7 @@ function actionsOfGroup(
   if (job.perNode !== true || !actionsOfJob(caller, job).includes('override')) return [];
   if (state === 'overdue') return ['run'];
   // A node still shows its error after its run was dismissed, but nothing is left to repeat.
-  const owesWork = ({ row }: JobNode) => reads.lastKeys('unrepeated', `${jobOnNode(job, row.node)}\0`, 1).length > 0;
+  const owesWork = ({ row }: JobNode) => reads.lastKeys('notDone', `${jobOnNode(job, row.node)}\0`, 1).length > 0;
   return repeatableStates.includes(state) && nodes.some(owesWork) ? ['rerun'] : [];
 }
 

@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, nodeName } from '../../../../src/common/units.ts';
+import { attemptIdOf, nodeName } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -15,13 +15,13 @@ import {
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { findLatestFailures } from '../../../../src/state/reruns/latest-work.ts';
 import { openWorkIn } from '../../../../src/state/reruns/past-runs.ts';
-import { type ExecutionRecord, type Run, startedRuns } from '../../../../src/state/runs/records.ts';
+import { type AttemptRecord, type Run, startedRuns } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../../src/state/runs/runs.ts';
 import { actionsOfJob } from '../../access/actions.ts';
 import type { Caller } from '../../access/authentication.ts';
-import { recentExecutions } from '../../runs/execution-json.ts';
-import { recentExecutionSchema } from '../../runs/execution-schemas.ts';
+import { recentAttempts } from '../../runs/attempt-json.ts';
+import { recentAttemptSchema } from '../../runs/attempt-schemas.ts';
 import { runOf } from '../../runs/run-members.ts';
 import { runIdSchema, startedBy, startedStates } from '../../runs/run-schemas.ts';
 import { timeOf } from '../../server/answers.ts';
@@ -98,7 +98,7 @@ function mayRerunFailed(
     findLatestFailures(sources, runner, job.perNode !== true).some(({ settled }) => settled === null);
   if (job.perNode !== true) return hasWork(job);
   const owing = failed.map(({ row }) => jobOnNode(job, row.node));
-  return owing.some((name) => state.lastKeys('unrepeated', `${name}\0`, 1).length > 0 && hasWork(state.job(name)));
+  return owing.some((name) => state.lastKeys('notDone', `${name}\0`, 1).length > 0 && hasWork(state.job(name)));
 }
 
 const listNodes = route('GET /v1/jobs/:job/nodes', {
@@ -154,7 +154,7 @@ const getNode = route('GET /v1/jobs/:job/nodes/:node', {
   answers: {
     200: [
       `The node, and up to ${limits.historyOfNodes} of its stored attempts, latest first.`,
-      objectOf({ node: jobNodeSchema, attempts: listOf(recentExecutionSchema) }),
+      objectOf({ node: jobNodeSchema, attempts: listOf(recentAttemptSchema) }),
     ],
   },
   errors: ['job_not_found', jobNodeNotFound],
@@ -164,12 +164,12 @@ const getNode = route('GET /v1/jobs/:job/nodes/:node', {
       readJobNode(services, job, nodeName(path.node)) ??
       refuse(jobNodeNotFound, `${path.node} is not in the table of nodes of ${job.name}`);
     const name = jobOnNode(job, node.row.node);
-    const attempts: ExecutionRecord[] = [];
-    services.state.visitExecutions(name, (attempt) => {
+    const attempts: AttemptRecord[] = [];
+    services.state.visitAttemptsOfJob(name, (attempt) => {
       if (attempt.node === path.node && !attempt.wiped) attempts.push(attempt);
       return true;
     });
-    const toJson = recentExecutions(services, name);
+    const toJson = recentAttempts(services, name);
     const latest = attempts.slice(-limits.historyOfNodes).reverse();
     return { node: jobNodeJson(job, node), attempts: latest.map((attempt) => toJson(attempt)) };
   },
@@ -219,7 +219,7 @@ function* readSharedRuns(services: Reads, { name }: JobRecord): TimeSliced<reado
 function sharedRunJson(services: Reads, run: Run): ValueOf<typeof sharedRunSchema> {
   const { runStamp, result, succeeded, failed, pending } = run;
   // Only a run with failures is worth reading all its attempts.
-  const stored = failed > 0 || run.attempts.length === 0 ? services.state.executionsOfRun(run) : run.attempts;
+  const stored = failed > 0 || run.attempts.length === 0 ? services.state.attemptsByRun(run) : run.attempts;
   const attempts = lastAttempts(stored.filter(({ wiped }) => !wiped));
   const attempt = attempts.find((one) => one.state.result !== 'running' && !hasSucceeded(one)) ?? attempts[0];
   return {
@@ -232,7 +232,7 @@ function sharedRunJson(services: Reads, run: Run): ValueOf<typeof sharedRunSchem
     failed,
     away: run.absentNodes?.length ?? 0,
     pending,
-    execution: attempt && executionId(attempt.stamp, attempt.node),
+    execution: attempt && attemptIdOf(attempt.stamp, attempt.node),
   };
 }
 

@@ -2,14 +2,14 @@ import { type JobName, jobName } from '../../../../src/common/units.ts';
 import { compareBytewise } from '../../../../src/encoding/bytes.ts';
 import { instanceName, isInstanceName, jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { TableReader } from '../../../../src/state/machine/overlay.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
-import { allUndoneTotals } from '../../../../src/state/runs/unrepeated/undone-plans.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
+import { allUndoneTotals } from '../../../../src/state/runs/not-done/undone-plans.ts';
 
 /** Returns the jobs with `per_node` of which any instance has listed work. Their own progress doesn't show it. */
 export function jobsWithUndoneInstances(reads: Pick<TableReader, 'get' | 'scan'>): readonly JobName[] {
   const jobs = new Set<JobName>();
   for (const { job } of allUndoneTotals(reads)) if (isInstanceName(job)) jobs.add(jobOfInstance(job));
-  const addFirst = (_: string, { job }: UnrepeatedRun): boolean => {
+  const addFirst = (_: string, { job }: NotDoneRun): boolean => {
     jobs.add(jobOfInstance(job));
     return false;
   };
@@ -18,7 +18,7 @@ export function jobsWithUndoneInstances(reads: Pick<TableReader, 'get' | 'scan'>
     perNode.push(name);
     return true;
   });
-  for (const name of perNode) reads.scan('unrepeated', `${name}@`, addFirst);
+  for (const name of perNode) reads.scan('notDone', `${name}@`, addFirst);
   return [...jobs];
 }
 
@@ -37,7 +37,7 @@ export function withUndoneInstances(reads: Pick<TableReader, 'get' | 'scan'>, jo
       from = `${name}\x01`;
       return false;
     };
-    reads.scan('unrepeated', prefix, addFirst, first);
+    reads.scan('notDone', prefix, addFirst, first);
   }
   return [job, ...[...names].sort(compareBytewise)];
 }

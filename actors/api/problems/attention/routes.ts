@@ -14,12 +14,12 @@ import {
 import { describeFailure } from '../../../../src/notifications/ending-texts.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { readFailure } from '../../../../src/state/problems/stored-failure.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
 import { hasSucceeded } from '../../../../src/state/runs/results/run-results.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import type { Caller } from '../../access/authentication.ts';
 import { isListed } from '../../access/authentication.ts';
-import { foldedRowJson, unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
+import { foldedRowJson, notDoneJson, notDoneSchema } from '../../reruns/not-done.ts';
 import type { DateSources } from '../../reruns/repeated-params.ts';
 import { readActivity } from '../../runs/activity.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
@@ -61,7 +61,7 @@ const rowSchema = named(
       description: `The jobs of \`runs\`. Omitted if there are more than ${limits.namedJobsOfRow}.`,
     }),
     error: optional({ ...text, description: 'Without `cause`: why `oldest` has failed, if that is stored.' }),
-    oldest: optional({ ...unrepeatedSchema, description: 'If the row has one job: its oldest run that is not done.' }),
+    oldest: optional({ ...notDoneSchema, description: 'If the row has one job: its oldest run that is not done.' }),
   }),
 );
 
@@ -144,7 +144,7 @@ function problemJson({ problem, affected }: AttentionRow, situation: Situation) 
   return cause === null ? undefined : { ...cause, ...downTogetherJson(problem) };
 }
 
-function errorOf(state: StateReads, { job, runStamp }: UnrepeatedRun): string | undefined {
+function errorOf(state: StateReads, { job, runStamp }: NotDoneRun): string | undefined {
   const attempt =
     runStamp === undefined
       ? undefined
@@ -176,6 +176,6 @@ function rowJson(
     repeatable: own.reduce((sum, { repeatable }) => sum + repeatable, 0),
     jobs: all.length > limits.namedJobsOfRow ? undefined : all.map(({ job }) => job),
     error: problem === undefined && oldest !== undefined ? errorOf(sources.state, oldest) : undefined,
-    oldest: oldest && { ...unrepeatedJson(sources, caller, oldest), ...foldedRowJson(sources, oldest, blocks) },
+    oldest: oldest && { ...notDoneJson(sources, caller, oldest), ...foldedRowJson(sources, oldest, blocks) },
   };
 }

@@ -1,5 +1,5 @@
 import type { JobName } from '../../../../src/common/units.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
 
 /** The runs of a job, or of all its instances, that are not done. */
 export interface UndoneJob {
@@ -10,7 +10,7 @@ export interface UndoneJob {
   readonly earlier: number;
   /** How many of them a rerun starts itself. */
   readonly repeatable: number;
-  readonly oldest: UnrepeatedRun;
+  readonly oldest: NotDoneRun;
   /** The jobs for whose listed work the runs wait. Null if some of them wait for no such work. */
   readonly awaited: readonly JobName[] | null;
 }

@@ -2,9 +2,9 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import type { JobName } from '../../../../src/common/units.ts';
 import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
-import { UnreadPlans } from '../../../../src/state/runs/unrepeated/unread-plans.ts';
+import { UnreadPlans } from '../../../../src/state/runs/not-done/unread-plans.ts';
 import { awaitsListedWork } from '../../reruns/blocked-rows.ts';
-import { endsOfList, JobTally, selectUnrepeated, splitByAge } from '../../reruns/not-repeated.ts';
+import { endsOfList, JobTally, selectNotDone, splitByAge } from '../../reruns/not-done.ts';
 import type { Clock } from '../../server/clock.ts';
 import { PacedReads } from '../../server/shared-reads.ts';
 import type { JobSources } from '../open-problems.ts';
@@ -41,7 +41,7 @@ function* readUndoneJobs(sources: JobSources): TimeSliced<UndoneByJob> {
   let tally: JobTally | undefined;
   let earlier = 0;
   let read = 0;
-  for (const part of selectUnrepeated(state, { ...everything, sample: unread.sample })) {
+  for (const part of selectNotDone(state, { ...everything, sample: unread.sample })) {
     read += 1;
     if (read % PARTS_PER_SLICE === 0) yield;
     const [first] = part;

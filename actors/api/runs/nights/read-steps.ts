@@ -5,6 +5,8 @@ import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import { findStep, resultsOfStep } from '../../../../src/state/runs/chains/step-inputs.ts';
 import { purposeOf } from '../../../../src/state/runs/launch/purposes.ts';
+import { latestNotDone } from '../../../../src/state/runs/not-done/long-lists.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
 import {
   absentRuns,
   keyOfRun,
@@ -13,8 +15,6 @@ import {
   type RunPurpose,
   startedRuns,
 } from '../../../../src/state/runs/records.ts';
-import { latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { keyOfWork, type Step } from './columns.ts';
 
 export const limits = {
@@ -28,7 +28,7 @@ export interface StoredStep extends Step {
   /** The records of this work, oldest first. Those that didn't start precede the others. */
   readonly runs: readonly Run[];
   /** Set while the work is not done. */
-  readonly owed: UnrepeatedRun | undefined;
+  readonly owed: NotDoneRun | undefined;
 }
 
 /** Returns the jobs that are directly or indirectly linked to this one, each after its parents. */
@@ -74,7 +74,7 @@ function stepsOfJob(state: StateReads, job: JobRecord): ReadonlyMap<string, Stor
       .lastKeys('runs', prefix, limits.runsInNights)
       .flatMap((key) => state.get('runs', key) ?? [])
       .reverse();
-  const found = new Map<string, { work: RunPurpose; runs: Run[]; owed: UnrepeatedRun | undefined }>();
+  const found = new Map<string, { work: RunPurpose; runs: Run[]; owed: NotDoneRun | undefined }>();
   const entryOf = (work: RunPurpose) => {
     const entry = found.get(keyOfWork(work)) ?? { work, runs: [], owed: undefined };
     found.set(keyOfWork(work), entry);
@@ -85,7 +85,7 @@ function stepsOfJob(state: StateReads, job: JobRecord): ReadonlyMap<string, Stor
     // Without its purpose, the time of a child's run names no cycle.
     if (purpose !== null && (run.purpose !== undefined || run.cause !== 'parent')) entryOf(purpose).runs.push(run);
   }
-  const listed = latestUnrepeated(state, job.name, limits.runsInNights);
+  const listed = latestNotDone(state, job.name, limits.runsInNights);
   for (const owed of listed.slice(-limits.runsInNights)) entryOf(owed.purpose).owed = owed;
   return new Map(
     [...found].map(([key, entry]) => {

@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName } from '../../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -29,7 +29,7 @@ import { mayAccessJob } from '../../access/authentication.ts';
 import { timeOf } from '../../server/answers.ts';
 import { route } from '../../server/route.ts';
 import { findJobOrInstance, type Services } from '../../server/services.ts';
-import { failureJson } from '../execution-texts.ts';
+import { failureJson } from '../attempt-texts.ts';
 import { columnsOf } from './columns.ts';
 import { linkedJobs, readSteps, type StoredStep } from './read-steps.ts';
 
@@ -178,14 +178,14 @@ function runJson({ state }: Reads, run: Run): Partial<ShownStep> {
   const stored =
     run.more === undefined || (run.result === 'succeeded' && run.succeeded > 1)
       ? run.attempts
-      : state.executionsOfRun(run);
+      : state.attemptsByRun(run);
   const attempts = lastAttempts(stored.filter(({ wiped }) => !wiped));
   const attempt = attempts.find((one) => !hasSucceeded(one)) ?? attempts[0];
   const failure = attempt && failureJson(state, attempt);
   return {
     run: runId(run.runStamp),
     ended_at: run.result === null ? undefined : timeOf(run.endedAtMs),
-    execution: attempt && executionId(attempt.stamp, attempt.node),
+    execution: attempt && attemptIdOf(attempt.stamp, attempt.node),
     node: attempt?.node || undefined,
     note: failure?.last_line ?? failure?.error,
     values: attempt?.values,

@@ -1,10 +1,10 @@
 import { oncePerKey } from '../../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { attemptIdOf, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
 import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
-import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { findAttemptById } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { keyOfRun } from '../../../../src/state/runs/records.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
@@ -18,9 +18,9 @@ import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJobOrInstance, type Services } from '../../server/services.ts';
+import { datesFrom } from '../attempt-json.ts';
+import { durationMs, failureJson } from '../attempt-texts.ts';
 import { cycleTimeJson } from '../cycle-time.ts';
-import { datesFrom } from '../execution-json.ts';
-import { durationMs, failureJson } from '../execution-texts.ts';
 import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
@@ -102,7 +102,7 @@ function summaryJson(
     before,
     jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
     jobs_with_missed_runs: report.jobsWithMissedRuns,
-    not_repeated: { total: report.unrepeated.total, jobs: report.unrepeated.jobs },
+    not_repeated: { total: report.notDone.total, jobs: report.notDone.jobs },
     partly_done: report.partlyDone || undefined,
     stored_since: timeOrNull(storedSinceMs),
     is_current: report.begunMs >= askedMs,
@@ -200,7 +200,7 @@ const listRuns = route('GET /v1/runs', {
     const reason = (query.reason ?? '').toLowerCase();
     const order = orders[sort];
     const isDescending = (query._order || (sort === 'scheduled_at' ? 'DESC' : 'ASC')) === 'DESC';
-    const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
+    const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.attemptsPerPage);
     const isWanted = (run: ReportedRun): boolean =>
       reason === '' ||
       [run.reason, run.obstacle && explainSkip(run.obstacle).text].some((one) => one?.toLowerCase().includes(reason));
@@ -224,7 +224,7 @@ const listRuns = route('GET /v1/runs', {
 
 export const runReportRoutes = [listRuns, summarizeRuns];
 
-/** Number of runs whose executions are read in one slice, which takes a few milliseconds. */
+/** Number of runs whose attempts are read in one slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 10;
 
 function* runsJson(
@@ -241,9 +241,9 @@ function* runsJson(
     const record =
       result === 'missed' || result === 'skipped'
         ? undefined
-        : findExecution(state, { job, dueMs: atMs, runStamp, node }, result !== 'succeeded', false);
-    const execution = record && {
-      execution: executionId(record.stamp, record.node),
+        : findAttemptById(state, { job, dueMs: atMs, runStamp, node }, result !== 'succeeded', false);
+    const attempt = record && {
+      execution: attemptIdOf(record.stamp, record.node),
       ...runOf(services, record),
       ...cycleTimeJson(state.get('runs', keyOfRun(job, record.runStamp))?.purpose, atMs),
       node: record.node || undefined,
@@ -259,7 +259,7 @@ function* runsJson(
       scheduled_at: timeOf(atMs),
       result,
       status,
-      ...execution,
+      ...attempt,
       reason: text || undefined,
       missing_nodes: missingNodes,
       ...(obstacle && explainedJson(obstacle)),

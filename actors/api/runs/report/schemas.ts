@@ -13,8 +13,8 @@ import {
 import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
+import { endingSchema } from '../attempt-texts.ts';
 import { cycleTimeProperties } from '../cycle-time.ts';
-import { endingSchema } from '../execution-texts.ts';
 import { perhapsExplained } from '../launch-schemas.ts';
 import { plannedKey, runResults, runStatuses, startedBy, trigger } from '../run-schemas.ts';
 

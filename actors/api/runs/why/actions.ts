@@ -17,10 +17,10 @@ export function actionsAt(
 ): readonly WhyAction[] {
   const job = services.state.job(name);
   if (job === undefined) return [];
-  const { unrepeated, waiting, atMs } = situation;
-  const ofListed = unrepeated === null ? [] : actionsOfListed(caller, job, unrepeated);
+  const { notDone, waiting, atMs } = situation;
+  const ofListed = notDone === null ? [] : actionsOfListed(caller, job, notDone);
   const hasNotStarted = outcome === 'skipped' || outcome === 'missed';
-  const isLeftOut = hasNotStarted && unrepeated === null && waiting.length === 0;
+  const isLeftOut = hasNotStarted && notDone === null && waiting.length === 0;
   const ofJob = actionsOfJob(caller, job);
   const applies: Readonly<Record<WhyAction, boolean>> = {
     rerun: ofListed.includes('rerun') && situation.repetition?.result !== null,

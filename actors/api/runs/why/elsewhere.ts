@@ -2,13 +2,13 @@ import type { WallMs } from '../../../../src/common/units.ts';
 import { describeEnding } from '../../../../src/notifications/ending-texts.ts';
 import { describeOffset } from '../../../../src/state/inbound/offset-text.ts';
 import type { InboundRequest } from '../../../../src/state/inbound/requests.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import { startOf } from '../execution-texts.ts';
+import type { AttemptRecord } from '../../../../src/state/runs/records.ts';
+import { startOf } from '../attempt-texts.ts';
 import type { Explanation, Fact, Situation, Verdict } from './situation.ts';
 
 /* Explanations for runs that begin or end with a request from elsewhere. */
 
-export const hadNoPing = ({ ending }: ExecutionRecord): boolean => ending?.code === 'no_ping';
+export const hadNoPing = ({ ending }: AttemptRecord): boolean => ending?.code === 'no_ping';
 
 /** Returns the answer if a ping or a result is awaited, or hasn't arrived. */
 export function verdictOnAwaited({ runs, pings, atMs, times }: Situation): Verdict | null {

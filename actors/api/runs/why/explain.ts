@@ -8,11 +8,11 @@ import { hadNoResult } from '../../../../src/state/runs/attempts/ending-rows.ts'
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isBlocked, isPause } from '../../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart } from '../../../../src/state/runs/runs.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
-import { latenessMs, startOf } from '../execution-texts.ts';
+import { latenessMs, startOf } from '../attempt-texts.ts';
 import { hadNoPing, pingFacts } from './elsewhere.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
 import { ranFor, reachVerdict, resultOfAttempt } from './verdict.ts';
@@ -83,13 +83,13 @@ function definitionFacts({
   jobTimes,
   quarantine,
   outcome,
-  unrepeated,
+  notDone,
   atMs,
 }: Situation): readonly Fact[] {
   const facts: Fact[] = [];
   if (deleted !== null) facts.push(fact('deleted', `Deleted${byWhom(deleted)}`, deleted.atMs));
   // A job that has a record from before its creation was deleted, or comes from a backup.
-  const arrival = outcome === null && unrepeated === null ? 'Created' : 'Restored';
+  const arrival = outcome === null && notDone === null ? 'Created' : 'Restored';
   if (createdLater !== null) facts.push(fact('definition', `${arrival}${byWhom(createdLater)}`, createdLater.atMs));
   if (definition === null) return facts;
   const { job, by, isCreated } = definition;
@@ -194,15 +194,15 @@ function overlapDetail({ others, times, usualMs, offline }: Situation): string {
   return `The run of ${times.at(run.scheduledAtMs)} on ${run.node} ${end}`;
 }
 
-const countedExecutions = (most: number): string => `At most ${most} concurrent attempt${most === 1 ? '' : 's'}`;
+const countedAttempts = (most: number): string => `At most ${most} concurrent attempt${most === 1 ? '' : 's'}`;
 
 function limitFacts({ definition, poolSize, atMs }: Situation): readonly Fact[] {
   const { maxExecutions = null, pool = null } = definition?.job ?? {};
   return [
-    ...(maxExecutions === null ? [] : [fact('limit', `${countedExecutions(maxExecutions)} of the job`, atMs)]),
+    ...(maxExecutions === null ? [] : [fact('limit', `${countedAttempts(maxExecutions)} of the job`, atMs)]),
     ...(pool === null || poolSize === null
       ? []
-      : [fact('limit', `${countedExecutions(poolSize)} in the pool ${pool}`, atMs)]),
+      : [fact('limit', `${countedAttempts(poolSize)} in the pool ${pool}`, atMs)]),
   ];
 }
 
@@ -249,7 +249,7 @@ const parentFacts = ({ parents, times, outcome }: Situation): readonly Fact[] =>
     return fact('parent', text, atMs, { run, outcome: result });
   });
 
-function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
+function runFacts(run: AttemptRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
   const { attempt, state, stop, stoppedBy, cause, ending } = run;
   const outcome = firstResultOf(run);
   if (hadNoPing(run))
@@ -274,7 +274,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
     ...warnings.map((text) => fact(kind, text, null)),
     fact(kind, `${ends[outcome]}${onNodeOf(run)} after ${ranFor(run)}${how && `: ${how}`}${correction}`, endMs, {
       run,
-      // If the execution was lost and its node reported a result later, that result is ignored here, because the text
+      // If the attempt was lost and its node reported a result later, that result is ignored here, because the text
       // mentions it separately.
       outcome: resultOfAttempt({ ...run, state: plainStates[outcome] }),
     }),

@@ -1,7 +1,7 @@
 import type { JobName, Stamp } from '../../../../src/common/units.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { childrenOf } from '../../../../src/state/runs/chains/after.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../src/state/runs/records.ts';
 
 const NAMED_CHILDREN = 5;
 
@@ -9,7 +9,7 @@ const NAMED_CHILDREN = 5;
  * Says what the children of a job have done, if a late report has changed the result of its run. They may have acted on the
  * earlier result. Empty if there is no such report, or no child.
  */
-export function describeLateResult(state: StateReads, attempts: readonly ExecutionRecord[]): string {
+export function describeLateResult(state: StateReads, attempts: readonly AttemptRecord[]): string {
   const corrected = attempts.find((attempt) => attempt.state.type === 'corrected');
   const job = corrected && state.job(corrected.job);
   if (corrected === undefined || job === undefined) return '';

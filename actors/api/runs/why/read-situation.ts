@@ -35,11 +35,14 @@ import { findRepetition } from '../../../../src/state/runs/explanations/repetiti
 import { firstTimeSince, replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
+import { findNotDoneFor, latestNotDone } from '../../../../src/state/runs/not-done/long-lists.ts';
+import { findNotDone } from '../../../../src/state/runs/not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
 import { waitingAttemptsOfRun } from '../../../../src/state/runs/planned/find-plan.ts';
 import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import {
+  type AttemptRecord,
   absentRuns,
-  type ExecutionRecord,
   keyOfRun,
   noteOf,
   type RunNote,
@@ -50,16 +53,13 @@ import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
 import { awaitsItsTime } from '../../../../src/state/runs/timing/held-work.ts';
 import { firstAllowedMs, openingsOf } from '../../../../src/state/runs/timing/may-start.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
-import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
-import { findUnrepeated } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { isRemovedNode, liveTagsOf, offlineNodesOf } from '../../nodes/member-views.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
-import { startOf, usualMs } from '../execution-texts.ts';
+import { startOf, usualMs } from '../attempt-texts.ts';
 import { holdOf } from '../wait-reasons.ts';
 import { describeLateResult } from './late-result.ts';
 import type { DefinitionInForce, DueInfo, NodeMatches, ParentSituation, RunSituation, Situation } from './situation.ts';
@@ -113,10 +113,10 @@ export class JobTimes {
   readonly #deleted: Requester | null;
   readonly #versions: readonly Version[];
   readonly #outcomes: StoredOutcomes;
-  readonly #executions: readonly ExecutionRecord[];
+  readonly #attempts: readonly AttemptRecord[];
   readonly #runs: readonly StoredRun[];
   readonly #notes: readonly RunNote[];
-  readonly #unrepeated: readonly UnrepeatedRun[];
+  readonly #notDone: readonly NotDoneRun[];
   readonly #nowMs: WallMs;
   readonly #jobZone: Zone;
   /** The time zone in which times are shown. */
@@ -135,9 +135,9 @@ export class JobTimes {
     this.#nowMs = nowMs();
     this.#outcomes = new StoredOutcomes(state, name, rules, firstRun);
     this.#runs = firstRun === undefined ? state.runs(name) : state.runsFrom(name, keyOfRun(name, firstRun));
-    this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+    this.#attempts = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
-    this.#unrepeated = latestUnrepeated(state, name, LATEST_PLANS);
+    this.#notDone = latestNotDone(state, name, LATEST_PLANS);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
     this.zone = zoneOfTexts(rules, timezone, this.#versions[0]?.job);
   }
@@ -145,7 +145,7 @@ export class JobTimes {
   /** Returns the latest time at which the job was due or ran. If there is none, returns its next due time or now. */
   latestMs(): WallMs {
     const due = this.#dueInfo(wallMs(this.#nowMs + 1));
-    const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
+    const ended = this.#attempts.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
     const mayBeLatest = ({ reason, cause }: UnplacedWork): boolean =>
       reason === 'child' ||
       (reason === 'retry' && ended.length === 0) ||
@@ -208,9 +208,9 @@ export class JobTimes {
       return found;
     };
     const runs = [
-      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
-      // Blocked cycles have neither executions nor due times of their own.
-      ...this.#unrepeated.flatMap(({ state, atMs }) => (state === 'blocked' ? atMs : [])),
+      ...this.#attempts.map(({ scheduledAtMs }) => scheduledAtMs),
+      // Blocked cycles have neither attempts nor due times of their own.
+      ...this.#notDone.flatMap(({ state, atMs }) => (state === 'blocked' ? atMs : [])),
       ...this.#notes.flatMap(({ reason, fromMs, toMs }) => (isBlocked(reason) ? [fromMs, toMs] : [])),
     ];
     return [
@@ -222,10 +222,7 @@ export class JobTimes {
   /** Returns why the parents haven't triggered the job between its last run and the given time. */
   #parentDelay(job: JobDefinition, atMs: WallMs): string {
     const { state } = this.#sources;
-    const runs = [
-      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
-      ...this.#notes.map(({ toMs }) => toMs),
-    ];
+    const runs = [...this.#attempts.map(({ scheduledAtMs }) => scheduledAtMs), ...this.#notes.map(({ toMs }) => toMs)];
     const createdMs = this.#versions.at(-1)?.fromMs ?? 0;
     const isOver = atMs < this.#nowMs;
     const period = {
@@ -256,7 +253,7 @@ export class JobTimes {
     const due = this.#dueInfo(askedMs);
     const isExact = due.isDue || this.#outcomes.of(askedMs) !== null || this.#isOnSchedule(job, askedMs);
     const atMs = isExact ? askedMs : this.#nearbyRun(askedMs);
-    const listed = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
+    const listed = this.#findNotDone(atMs, (run) => run.atMs === atMs);
     const stored = this.#runAt(atMs, planKeyOf(listed ?? {}));
     // Of the planned runs that share a time, one that still waits is of more interest than one that has ended.
     const isOtherWaiting =
@@ -274,9 +271,9 @@ export class JobTimes {
     const first = record !== null || waiting.length > 0 ? this.#versions.at(-1) : undefined;
     const definition = this.#versions.find(({ fromMs }) => fromMs <= askedMs) ?? first ?? null;
     const key = planKeyOf(record ?? waitingRun ?? listed ?? {});
-    const unrepeated = planKeyOf(listed ?? {}) === key ? listed : null;
+    const notDone = planKeyOf(listed ?? {}) === key ? listed : null;
     // Planned runs can share a time, and then only some of them may have been dismissed.
-    const isSettled = unrepeated === null && waiting.length === 0 && record?.result !== null;
+    const isSettled = notDone === null && waiting.length === 0 && record?.result !== null;
     // The versions of an instance are those of its job, whose tags don't name the node.
     const inForce = isInstanceName(this.#name) ? job : (definition?.job ?? job);
     const placed = inForce?.heartbeat === null ? inForce : null;
@@ -290,9 +287,7 @@ export class JobTimes {
     const findParent = (defined: string): ParentSituation => {
       // The versions of an instance are those of its job, but it follows the parent's instance on its own node.
       const parent = isInstanceName(this.#name) ? instanceName(jobName(defined), nodeOfInstance(this.#name)) : defined;
-      return isBlocked(outcome?.reason)
-        ? this.#parentInCycle(parent, atMs, unrepeated)
-        : findLastRun(state, parent, atMs);
+      return isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, notDone) : findLastRun(state, parent, atMs);
     };
     return {
       atMs,
@@ -311,11 +306,11 @@ export class JobTimes {
       runs,
       lateResult: describeLateResult(state, runs),
       repetition: findRepetition(this.#runs, atMs, null, key),
-      unrepeated,
-      blockage: unrepeated?.state === 'blocked' ? describeBlockage(state, unrepeated, times, this.#nowMs) : '',
+      notDone,
+      blockage: notDone?.state === 'blocked' ? describeBlockage(state, notDone, times, this.#nowMs) : '',
       waiting,
       others: this.#activeAt(atMs).filter((run) => run.runStamp !== record?.runStamp),
-      usualMs: usualMs(this.#executions.toReversed()),
+      usualMs: usualMs(this.#attempts.toReversed()),
       pauses,
       runsAfterPause: job?.disabled === false && runsAfterPause(state, pauses, this.#name),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
@@ -348,7 +343,7 @@ export class JobTimes {
   }
 
   /** Returns what a parent did in a blocked cycle. Its run for this cycle only began when the cycle was due, or later. */
-  #parentInCycle(parent: string, cycleMs: WallMs, blocked: UnrepeatedRun | null): ParentSituation {
+  #parentInCycle(parent: string, cycleMs: WallMs, blocked: NotDoneRun | null): ParentSituation {
     const { state, rules } = this.#sources;
     const name = jobName(parent);
     const runs = state.runs(name);
@@ -368,24 +363,22 @@ export class JobTimes {
     return last.run === null && isAbsent ? { ...last, absentMs: forMs } : last;
   }
 
-  #findUnrepeated(atMs: WallMs, isWanted: (run: UnrepeatedRun) => boolean): UnrepeatedRun | null {
-    return (
-      this.#unrepeated.find(isWanted) ?? findUnrepeatedFor(this.#sources.state, this.#name, atMs, isWanted) ?? null
-    );
+  #findNotDone(atMs: WallMs, isWanted: (run: NotDoneRun) => boolean): NotDoneRun | null {
+    return this.#notDone.find(isWanted) ?? findNotDoneFor(this.#sources.state, this.#name, atMs, isWanted) ?? null;
   }
 
   /** Like `at`, for one of several runs that share the time, such as planned runs. `id`: see `WorkRef`. */
   ofWork(atMs: WallMs, id: string): Situation {
     const { state } = this.#sources;
     const job = state.job(this.#name);
-    const listed = job && findUnrepeated(state, job, { forMs: atMs, id });
-    const unrepeated = listed ?? this.#findUnrepeated(atMs, (run) => run.atMs === atMs && run.purpose.id === id);
+    const listed = job && findNotDone(state, job, { forMs: atMs, id });
+    const notDone = listed ?? this.#findNotDone(atMs, (run) => run.atMs === atMs && run.purpose.id === id);
     const stored = this.#runs.findLast((run) => run.scheduledAtMs === atMs && run.purpose?.id === id);
-    const runStamp = unrepeated?.runStamp ?? stored?.runStamp;
+    const runStamp = notDone?.runStamp ?? stored?.runStamp;
     const ofRun = runStamp === undefined ? null : this.ofRun(runStamp);
     // If this work has no stored run, a run at the same time belongs to other work.
     const situation = ofRun ?? { ...this.at(atMs), record: null, runs: [], repetition: null };
-    return { ...situation, unrepeated };
+    return { ...situation, notDone };
   }
 
   /** Returns everything that is known about one run. Null if it isn't stored. */
@@ -410,7 +403,7 @@ export class JobTimes {
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
       lateResult: describeLateResult(state, begun?.executions ?? []),
       repetition: findRepetition(this.#runs, dueMs, runStamp, planKeyOf(record)),
-      unrepeated: this.#findUnrepeated(dueMs, (run) => run.runStamp === runStamp),
+      notDone: this.#findNotDone(dueMs, (run) => run.runStamp === runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
   }
@@ -503,7 +496,7 @@ export class JobTimes {
   #nearbyRun(askedMs: WallMs): WallMs {
     const endMs = askedMs % 60_000 === 0 ? Math.min(askedMs + 60_000, this.#nextCycleMs(askedMs)) : askedMs + 1_000;
     const times = [
-      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
+      ...this.#attempts.map(({ scheduledAtMs }) => scheduledAtMs),
       // The due times of a schedule are known exactly, so they don't belong to any other time.
       ...this.#notes.map(({ toMs }) => toMs).filter((atMs) => this.#outcomes.of(atMs) === null),
       ...this.#outcomes
@@ -516,7 +509,7 @@ export class JobTimes {
     if (ofCycle !== undefined && found.every((atMs) => atMs >= askedMs + 1_000)) return ofCycle.scheduledAtMs;
     if (found.length > 0) return wallMs(Math.min(...found));
     // Pages show when a late run started, so users also ask about this time.
-    const started = this.#executions.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
+    const started = this.#attempts.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
     return started?.scheduledAtMs ?? this.#movedInto(askedMs, endMs) ?? askedMs;
   }
 
@@ -569,8 +562,8 @@ export class JobTimes {
     return note === undefined ? null : rangeOfNote(note);
   }
 
-  #activeAt(atMs: WallMs): readonly ExecutionRecord[] {
-    return this.#executions.filter(
+  #activeAt(atMs: WallMs): readonly AttemptRecord[] {
+    return this.#attempts.filter(
       (one) => startOf(one) <= atMs && (one.state.result === 'running' || wallMsOf(one.finishedAtNs) > atMs),
     );
   }

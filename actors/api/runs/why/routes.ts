@@ -1,5 +1,5 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
+import { attemptIdOf, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -24,7 +24,7 @@ import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts
 import { describeUnmetTag } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import { kindOf } from '../../../../src/state/problems/causes.ts';
 import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
 import { type Verdict, verdictStates } from '../../../../src/state/runs/verdict/verdict-states.ts';
@@ -35,13 +35,13 @@ import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { troubleOf } from '../../jobs/nodes/node-groups.ts';
 import { type NodeSources, readJobNodes } from '../../jobs/nodes/read-nodes.ts';
-import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
+import { notDoneJson, notDoneSchema } from '../../reruns/not-done.ts';
 import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type Reply, replyInSlices, route } from '../../server/route.ts';
 import type { Services } from '../../server/services.ts';
-import { durationMs } from '../execution-texts.ts';
+import { durationMs } from '../attempt-texts.ts';
 import { type TriggerSources, triggerOf } from '../run-members.ts';
 import { trigger } from '../run-schemas.ts';
 import { actionsAt, whyActions } from './actions.ts';
@@ -78,7 +78,7 @@ const explanation = objectOf({
       'What happened at this time. `not_due`: the job was not supposed to run. `not_stored`: there is no longer a record of what happened.',
   },
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
-  not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
+  not_repeated: optional({ ...notDoneSchema, description: 'Set if the work of this time is still missing.' }),
   actions: { ...listOf(oneOf(whyActions)), description: 'What the caller can do about this time.' },
   problem: optional({ ...objectOf({ id: text, title: text }), description: 'The problem to which the run belongs.' }),
   verdict: optional({ ...oneOf(verdictStates), description: 'Without `at`: the verdict of the job.' }),
@@ -192,14 +192,14 @@ function* explainJob(
   const answerJson = ({ outcome, answer, decidedBy }: Pick<Explanation, 'outcome' | 'answer' | 'decidedBy'>) => ({
     job: name,
     at: timeOf(situation.atMs),
-    key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
+    key: planKeyOf(situation.record ?? situation.notDone ?? {}),
     timezone: job.zone.name,
     answer: name === asked ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
     detail: '',
     verdict: verdict?.state,
     outcome,
     decided_by: decidedBy,
-    not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, caller, situation.unrepeated),
+    not_repeated: situation.notDone === null ? undefined : notDoneJson(services, caller, situation.notDone),
     actions: actionsAt(services, caller, name, { situation, outcome, decidedBy }),
     problem: problem && { id: problem.id, title: problem.title },
     after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
@@ -273,11 +273,11 @@ function* chooseJob(sources: NodeSources & Pick<Services, 'rules'>, job: JobReco
 function isolationHint(
   state: Services['state'],
   name: JobName,
-  { unrepeated, outcome }: Situation,
+  { notDone, outcome }: Situation,
   decidedBy: string,
 ): string {
   const holdingUp =
-    unrepeated?.blockedBy?.[0]?.job ??
+    notDone?.blockedBy?.[0]?.job ??
     (decidedBy === 'overlap' || outcome?.reason?.code === 'paused_by_failures' ? name : undefined);
   const nodes = holdingUp === undefined ? 0 : (state.get('nodeTotals', holdingUp)?.nodes ?? 0);
   const isShared = holdingUp !== undefined && state.get('perNodeJobs', holdingUp) === undefined;
@@ -346,7 +346,7 @@ function definitionJson({ job, by, isCreated }: DefinitionInForce, situation: Si
   };
 }
 
-const runJson = (sources: TriggerSources, run: ExecutionRecord | null): ValueOf<typeof runSchema> | undefined =>
+const runJson = (sources: TriggerSources, run: AttemptRecord | null): ValueOf<typeof runSchema> | undefined =>
   run === null
     ? undefined
-    : { job: run.job, execution: executionId(run.stamp, run.node), trigger: triggerOf(sources, run) };
+    : { job: run.job, execution: attemptIdOf(run.stamp, run.node), trigger: triggerOf(sources, run) };

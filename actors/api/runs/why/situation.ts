@@ -7,9 +7,9 @@ import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { HostHold } from '../../../../src/state/runs/calls/refusing-hosts.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import type { DueRange } from '../../../../src/state/runs/history/stored-outcomes.ts';
-import type { ExecutionRecord, LateStartCause, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
+import type { NotDoneRun } from '../../../../src/state/runs/not-done/records.ts';
+import type { AttemptRecord, LateStartCause, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../run-schemas.ts';
 
@@ -66,20 +66,20 @@ export interface Situation {
   readonly waitedFor: LateStartCause | null;
   /** The run itself. Null if there was none, or if retention has deleted it. */
   readonly record: Run | null;
-  /** The executions of the run, in the order of their attempts. */
-  readonly runs: readonly ExecutionRecord[];
+  /** The attempts of the run, in the order of their attempts. */
+  readonly runs: readonly AttemptRecord[];
   /** See `describeLateResult`. */
   readonly lateResult: string;
   /** The latest run that has repeated this one, in a rerun or backfill. Null if there is none. */
   readonly repetition: StoredRun | null;
   /** Set if the work of that time is still missing. */
-  readonly unrepeated: UnrepeatedRun | null;
+  readonly notDone: NotDoneRun | null;
   /** Set if the run was missed during a known outage, such as `no server from 03:10 to 03:25`. */
   readonly outage?: string | undefined;
   /** The attempts of the run that haven't started. */
   readonly waiting: readonly UnplacedWork[];
-  /** Executions of other runs of the job that were active at the requested time. */
-  readonly others: readonly ExecutionRecord[];
+  /** Attempts of other runs of the job that were active at the requested time. */
+  readonly others: readonly AttemptRecord[];
   /** The median duration of successful runs. Null if none are stored. */
   readonly usualMs: number | null;
   /** Pauses that apply to the job at the requested time. Pauses that have ended are not stored. */
@@ -114,7 +114,7 @@ export interface Situation {
   readonly isRemoved: (node: NodeName) => boolean;
   /** The nodes that are offline now, but are expected to return. */
   readonly offline: ReadonlySet<NodeName>;
-  /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
+  /** Maximum number of concurrent attempts in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   /** Set if runs of the job wait for a host that refuses calls. */
   readonly hold?: HostHold | undefined;
@@ -155,8 +155,8 @@ export interface Fact {
   readonly text: string;
   /** When this happened or took effect. Null if that isn't known. */
   readonly atMs: WallMs | null;
-  /** The execution that the fact is about. */
-  readonly run?: ExecutionRecord | null;
+  /** The attempt that the fact is about. */
+  readonly run?: AttemptRecord | null;
   /** How a run ended, if the fact is about its end. */
   readonly outcome?: WhyOutcome | null;
   /** The definition that the fact is about. */
@@ -178,10 +178,10 @@ export interface Verdict {
 export interface Neighbour extends Verdict {
   readonly atMs: WallMs;
   /**
-   * An execution that is still running or, if there is none, the last one. Null if the run had no execution, or if its
-   * executions are no longer stored.
+   * An attempt that is still running or, if there is none, the last one. Null if the run had no attempt, or if its
+   * attempts are no longer stored.
    */
-  readonly run: ExecutionRecord | null;
+  readonly run: AttemptRecord | null;
 }
 
 export interface Explanation extends Verdict {

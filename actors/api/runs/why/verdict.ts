@@ -13,7 +13,7 @@ import { describeMark, describeRepetition } from '../../../../src/state/runs/exp
 import { NO_RESPONSE_ADVICE } from '../../../../src/state/runs/explanations/shown-failure.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { explainsResult, isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
+import type { AttemptRecord, RunResult } from '../../../../src/state/runs/records.ts';
 import {
   hasSucceeded,
   isRunningAgain,
@@ -24,7 +24,7 @@ import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration, LocalTimes } from '../../../../src/state/schedules/local-time.ts';
-import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
+import { durationMs, latenessMs, startOf } from '../attempt-texts.ts';
 import { verdictOnAwaited } from './elsewhere.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
 import { describeWait, waitTexts } from './wait-texts.ts';
@@ -57,10 +57,10 @@ const repetitionText = ({ record, repetition, times }: Situation): string =>
 
 const LATE_MS = runLimits.lateStartThresholdMs;
 
-export const ranFor = (run: ExecutionRecord): string => formatDuration(durationMs(run));
+export const ranFor = (run: AttemptRecord): string => formatDuration(durationMs(run));
 
-/** Returns an execution that hasn't ended. Undefined if all have ended. */
-export const runningOf = (runs: readonly ExecutionRecord[]): ExecutionRecord | undefined =>
+/** Returns an attempt that hasn't ended. Undefined if all have ended. */
+export const runningOf = (runs: readonly AttemptRecord[]): AttemptRecord | undefined =>
   runs.findLast(({ state }) => state.result === 'running');
 
 function verdictOnRun(situation: Situation): Verdict | null {
@@ -94,8 +94,8 @@ function verdictOnRun(situation: Situation): Verdict | null {
   return isRunResult(result) ? verdictOnEnd(situation, result) : null;
 }
 
-/** Returns how a single execution ended, whatever the results on other nodes were. Null if it is still running. */
-export function resultOfAttempt(attempt: ExecutionRecord): RunResult | null {
+/** Returns how a single attempt ended, whatever the results on other nodes were. Null if it is still running. */
+export function resultOfAttempt(attempt: AttemptRecord): RunResult | null {
   if (attempt.state.result === 'running') return null;
   if (attempt.stop !== null) return attempt.stop === 'request' ? 'stopped' : 'replaced';
   return knownResultOf(attempt);
@@ -103,7 +103,7 @@ export function resultOfAttempt(attempt: ExecutionRecord): RunResult | null {
 
 function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   const { runs } = situation;
-  // Uses an execution that ended in the same way as the whole run. Executions on other nodes may have ended
+  // Uses an attempt that ended in the same way as the whole run. Attempts on other nodes may have ended
   // differently.
   const last = runs.findLast((run) => resultOfAttempt(run) === end) ?? runs.at(-1);
   const decidedBy = end === 'succeeded' ? lateKind(situation) : end === 'replaced' ? 'overlap' : 'run';
@@ -135,12 +135,12 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
 }
 
 /** Says why Carillon has ended a failed attempt, if the job itself may be fine. To be appended to the answer. */
-function interruptionText({ ending }: ExecutionRecord): string {
+function interruptionText({ ending }: AttemptRecord): string {
   if (ending?.code === 'no_response') return `: ${describeEnding(ending)}, but ${NO_RESPONSE_ADVICE}`;
   return ending !== undefined && Object.values(shutdownLines).includes(ending.line) ? `: ${ending.line}` : '';
 }
 
-function lossText(attempt: ExecutionRecord): string {
+function lossText(attempt: AttemptRecord): string {
   const { node, ending, state } = attempt;
   if (isRunningAgain(attempt))
     return `${node} stopped responding during the run, but has returned, and is still running it`;
@@ -179,7 +179,7 @@ function verdictOnNote(situation: Situation): Verdict | null {
   const { outcome, runs } = situation;
   if (outcome === null || (outcome.kind !== 'skipped' && outcome.kind !== 'missed') || outcome.reason === undefined)
     return null;
-  // If there are executions of the scheduled run, it was only skipped on some of its nodes, and hasn't ended on the
+  // If there are attempts of the scheduled run, it was only skipped on some of its nodes, and hasn't ended on the
   // others. So it doesn't count as skipped here.
   if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
@@ -195,8 +195,8 @@ function verdictOnNote(situation: Situation): Verdict | null {
 }
 
 /** Says what becomes of a run that a pause has skipped, to be appended to the answer. */
-function afterPauseText({ isSkipped, runsAfterPause, unrepeated }: Situation): string {
-  if (unrepeated !== null) return '';
+function afterPauseText({ isSkipped, runsAfterPause, notDone }: Situation): string {
+  if (notDone !== null) return '';
   if (isSkipped) return '. A user has also skipped the run after the pause';
   return runsAfterPause ? '. The job runs once when the pause ends, for the last time at which it was due' : '';
 }

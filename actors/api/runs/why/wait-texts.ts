@@ -30,7 +30,7 @@ function describeAwaitedNodes({ waiting, offline }: Situation): string | null {
   return `waiting for ${listNodes([...awaited])}, which ${awaited.size === 1 ? 'is' : 'are'} offline`;
 }
 
-/** Names the setting that limits the number of concurrent executions of the job. */
+/** Names the setting that limits the number of concurrent attempts of the job. */
 function limitOfJob({ definition }: Situation): string {
   const { maxExecutions = null, rollout = null } = definition?.job ?? {};
   return rollout !== null && rollout.atOnce < (maxExecutions ?? Number.POSITIVE_INFINITY)

@@ -52,14 +52,14 @@ export const limits = {
 } as const;
 
 interface OutputFlowOptions {
-  /** Starts or ends this server's subscription to the output of all executions. */
+  /** Starts or ends this server's subscription to the output of all attempts. */
   readonly wanted: (isWanted: boolean) => void;
   /** Calls `turn` once after a delay. Returns a function that cancels the call. */
   readonly after: (delayMs: number, turn: () => void) => () => void;
 }
 
 /**
- * Decides when this server subscribes to the output of all executions. The subscription lasts as long as any client
+ * Decides when this server subscribes to the output of all attempts. The subscription lasts as long as any client
  * wants output. It then remains for `limits.outputLingerMs`, so that a client that reconnects quickly misses no output.
  */
 class OutputFlow {

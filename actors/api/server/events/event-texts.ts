@@ -1,5 +1,5 @@
 import { assertNever } from '../../../../src/common/assert.ts';
-import { type ExecutionId, type JobName, jobName, type NodeName, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, type JobName, jobName, type NodeName, wallNs } from '../../../../src/common/units.ts';
 import { jsonText } from '../../../../src/encoding/json-writer.ts';
 import { isJobAction } from '../../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../../src/state/access/records.ts';
@@ -154,12 +154,12 @@ export function changeEvent(change: EncodedChange): EventContent {
       const [, job, parent, launch, status] = change;
       return { topic: 'launch', type: 'parent_ended', job, details: { job, parent, launch, status } };
     }
-    case 'executionOpened': {
+    case 'attemptOpened': {
       const [, job, execution, launch, node, attempt, cause, scheduledAtMs] = change;
       const details = { job, launch, execution, node, attempt, cause, due: timeOf(scheduledAtMs) };
       return { topic: 'execution', type: 'started', job, details };
     }
-    case 'executionEnded': {
+    case 'attemptEnded': {
       const [, job, execution, launch, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
       const end = {
         outcome,
@@ -169,15 +169,15 @@ export function changeEvent(change: EncodedChange): EventContent {
       };
       return { topic: 'execution', type: 'ended', job, details: { job, launch, execution, node, attempt, ...end } };
     }
-    case 'executionStopping': {
+    case 'attemptStopping': {
       const [, job, execution, launch, reason] = change;
       return { topic: 'execution', type: 'stopping', job, details: { job, launch, execution, reason } };
     }
-    case 'executionWaiting': {
+    case 'attemptWaiting': {
       const [, job, execution, launch, reason] = change;
       return { topic: 'execution', type: 'waiting', job, details: { job, launch, execution, reason } };
     }
-    case 'executionDropped': {
+    case 'attemptDropped': {
       const [, job, execution] = change;
       return { topic: 'execution', type: 'dropped', job, details: { job, execution } };
     }
@@ -270,12 +270,12 @@ const noteDetails = ({ job, fromMs, toMs, count, reason }: RunNote) => ({
   ...(explainSkip(reason).text === reasonText(reason) ? {} : { explanation: explainSkip(reason).text }),
 });
 
-/** A piece of the output of an execution. */
+/** A piece of the output of an attempt. */
 export interface OutputPiece {
-  readonly id: ExecutionId;
+  readonly id: AttemptId;
   readonly job: JobName;
   readonly node: NodeName;
-  /** Number of bytes that the execution wrote before this piece. */
+  /** Number of bytes that the attempt wrote before this piece. */
   readonly offset: number;
   readonly chunk: Uint8Array;
 }

@@ -16,7 +16,7 @@ export interface DkronCall {
   readonly job: string;
   readonly config: Readonly<Record<string, string>>;
   /** For processors, the finished execution whose output is processed. Null for executors, which run the job. */
-  readonly execution: EndedExecution | null;
+  readonly execution: EndedAttempt | null;
   readonly signal: AbortSignal;
   /** Called with parts of the output while the plugin is running. */
   output(chunk: Uint8Array): void;
@@ -27,7 +27,7 @@ export class ConnectionLost extends Error {
   override readonly name = 'ConnectionLost';
 }
 
-export interface EndedExecution {
+export interface EndedAttempt {
   /** The execution's id in the form `<stamp>-<node>`. */
   readonly id: string;
   /** Identifies the launch. The first attempt and its retries have the same value. */

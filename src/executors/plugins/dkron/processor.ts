@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { pluginLimits } from '../limits.ts';
-import { ConnectionLost, type DkronAnswer, type DkronClient, type EndedExecution, type ServedPlugin } from './calls.ts';
+import { ConnectionLost, type DkronAnswer, type DkronClient, type EndedAttempt, type ServedPlugin } from './calls.ts';
 import { GobDecoder, GobEncoder, type GobType, type GobValue } from './gob.ts';
 
 const request: GobType = { name: 'Request', fields: { ServiceMethod: 'string', Seq: 'uint' } };
@@ -60,7 +60,7 @@ class RpcClient {
 }
 
 const timestamp: GobType = { name: 'Timestamp', fields: { Seconds: 'int', Nanos: 'int' } };
-const execution: GobType = {
+const attempt: GobType = {
   name: 'Execution',
   fields: {
     JobName: 'string',
@@ -75,7 +75,7 @@ const execution: GobType = {
 };
 const processorArguments: GobType = {
   name: 'ProcessorArgs',
-  fields: { Execution: execution, Config: { map: ['string', 'string'] } },
+  fields: { Execution: attempt, Config: { map: ['string', 'string'] } },
 };
 
 /** Connects to a processor plugin, which uses Go's net/rpc. Its connection is divided into several streams. */
@@ -91,7 +91,7 @@ export async function openProcessor({ network, address }: ServedPlugin): Promise
   return {
     call: async ({ execution: ended, ...call }) => {
       if (ended === null) throw new Error('this plugin is a processor: configure it in `processors`');
-      const argument = { Execution: executionOf(call.job, ended), Config: new Map(Object.entries(call.config)) };
+      const argument = { Execution: attemptOf(call.job, ended), Config: new Map(Object.entries(call.config)) };
       const reply = (await client.call('Plugin.Process', processorArguments, argument)) as Record<string, GobValue>;
       const { Output: output } = reply;
       return { output: output instanceof Uint8Array ? output : new Uint8Array(0), error: '' } satisfies DkronAnswer;
@@ -123,7 +123,7 @@ function dial(session: YamuxSession, id: number): Promise<YamuxStream> {
  * Returns the execution in the format that Dkron sends to plugins. In Dkron, the id of an execution is derived from its
  * start time and its node. So the number in the id is sent as the start time.
  */
-function executionOf(job: string, ended: EndedExecution): GobValue {
+function attemptOf(job: string, ended: EndedAttempt): GobValue {
   const stamp = BigInt(/^\d+/.exec(ended.id)?.[0] ?? 0);
   return {
     JobName: job,

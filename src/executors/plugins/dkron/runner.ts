@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { formatGoDuration } from '../../../encoding/go-text.ts';
-import type { ExecutionHandle } from '../../../state/jobs/executors.ts';
+import type { AttemptHandle } from '../../../state/jobs/executors.ts';
 import { PluginResponse } from '../answer.ts';
 import { serveHost } from '../host-main.ts';
 import { pluginLimits } from '../limits.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from '../types.ts';
-import { ConnectionLost, type DkronCall, type DkronClient, type EndedExecution, PluginBinary } from './calls.ts';
+import { ConnectionLost, type DkronCall, type DkronClient, type EndedAttempt, PluginBinary } from './calls.ts';
 
 export interface DkronPluginSettings {
   readonly path: string;
@@ -38,7 +38,7 @@ export class DkronRunner implements PluginRunner {
     this.#settings = settings;
   }
 
-  run(call: PluginCall, events: PluginEvents): ExecutionHandle {
+  run(call: PluginCall, events: PluginEvents): AttemptHandle {
     const stopping = new AbortController();
     const { timeoutMs } = this.#settings;
     const late = `the plugin took longer than ${formatGoDuration(BigInt(timeoutMs) * 1_000_000n)} and was stopped`;
@@ -142,7 +142,7 @@ interface Message {
 function callOf({ message }: PluginCall): Pick<DkronCall, 'job' | 'config' | 'execution'> {
   const { job, config, ...told } = message as unknown as Message;
   if (told.success === undefined) return { job, config, execution: null };
-  const execution: EndedExecution = {
+  const execution: EndedAttempt = {
     id: told.execution,
     runStamp: BigInt(told.group ?? 0),
     node: told.node ?? '',

@@ -4,7 +4,7 @@ import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { keepRowsOfDeleted } from '../../runs/unrepeated/deleted-work.ts';
+import { keepRowsOfDeleted } from '../../runs/not-done/deleted-work.ts';
 import { applyDeleteJob, refuseDeletion } from '../apply-job.ts';
 import type { DeleteJob } from '../command-fields.ts';
 import type { JobDeletion } from '../history-records.ts';

@@ -52,12 +52,12 @@ export function* readJobsWithRuns(reads: Tables, job: JobName): TimeSliced<reado
 }
 
 /** Visits the work that is not done, and passes over the instances on other nodes. An instance only has work on its own node. */
-export function scanUnrepeatedOfNode(
+export function scanNotDoneOfNode(
   reads: Pick<TableReader, 'scan'>,
   node: NodeName,
-  visit: (record: RecordOf<'unrepeated'>) => void,
+  visit: (record: RecordOf<'notDone'>) => void,
 ): void {
-  const visitOrSkip = (key: string, record: RecordOf<'unrepeated'>): string | null => {
+  const visitOrSkip = (key: string, record: RecordOf<'notDone'>): string | null => {
     const job = jobName(key.slice(0, key.indexOf('\0')));
     if (!isInstanceName(job) || nodeOfInstance(job) === node) {
       visit(record);
@@ -66,7 +66,7 @@ export function scanUnrepeatedOfNode(
     const own = `${instanceName(jobOfInstance(job), node)}\0`;
     return compareBytewise(key, own) < 0 ? own : keyAfterInstances(jobOfInstance(job));
   };
-  scanSkipping((each, from) => reads.scan('unrepeated', '', each, from), visitOrSkip);
+  scanSkipping((each, from) => reads.scan('notDone', '', each, from), visitOrSkip);
 }
 
 /** Returns the keys in which each instance differs from its job, apart from those that bind it to its node. */

@@ -68,7 +68,7 @@ function refuseSwitch(ledger: Ledger, stored: JobRecord): Refused | null {
       hasDuePlans(ledger.runs.reads, name, ledger.nowMs);
     if (job.openRuns + job.heldDeliveries > 0 || waitsInPause || isPlanned)
       return conflict(`${cannot} while a run of ${name} is running, waiting or planned: wait for it, or stop it`);
-    if (job.unrepeated !== null) return conflict(`${cannot} while work of ${name} is not done: rerun or dismiss it`);
+    if (job.notDone !== null) return conflict(`${cannot} while work of ${name} is not done: rerun or dismiss it`);
   }
   return null;
 }

@@ -1,6 +1,6 @@
 import type { JobName } from '../../../common/units.ts';
 import type { Overlay, TableReader } from '../../machine/overlay.ts';
-import { countUnrepeated } from '../../runs/unrepeated/unrepeated-reads.ts';
+import { countNotDoneRuns } from '../../runs/not-done/not-done-reads.ts';
 import type { JobRecord, Progress } from '../records.ts';
 import { instanceNames } from './instance-reads.ts';
 import { jobOfInstance } from './names.ts';
@@ -9,11 +9,11 @@ import { jobOfInstance } from './names.ts';
 
 type Reads = Pick<TableReader, 'get' | 'scan'>;
 
-const countOf = (progress: Progress | undefined): number => (progress === undefined ? 0 : countUnrepeated(progress));
+const countOf = (progress: Progress | undefined): number => (progress === undefined ? 0 : countNotDoneRuns(progress));
 
 /** Returns the number of runs of a job that are not done, including those of its instances. */
 export const countUndoneRuns = (reads: Reads, job: JobRecord): number =>
-  job.perNode === true ? (reads.get('undoneOfInstances', job.name) ?? 0) : countUnrepeated(job);
+  job.perNode === true ? (reads.get('undoneOfInstances', job.name) ?? 0) : countNotDoneRuns(job);
 
 function store(overlay: Overlay, job: JobName, count: number): void {
   if (count > 0) overlay.table('undoneOfInstances').put(job, count);
@@ -27,7 +27,7 @@ export function countInstance(
   before: Progress | undefined,
   after: Progress | undefined,
 ): void {
-  if (before?.unrepeated === after?.unrepeated) return;
+  if (before?.notDone === after?.notDone) return;
   const added = countOf(after) - countOf(before);
   const job = jobOfInstance(name);
   if (added !== 0) store(overlay, job, (overlay.table('undoneOfInstances').get(job) ?? 0) + added);

@@ -18,12 +18,12 @@ import type { OutcomeRange } from '../history/history-records.ts';
 import { addOutcomes, type DueTimes } from '../history/outcome-ranges.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
+import { isCountingDelivery } from '../not-done/latest-only.ts';
 import { classOf, isNotDone } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { type Cause, newRun, noteOf, type Run, type RunNote, type StartedBy, type UnplacedWork } from '../records.ts';
 import { withResult } from '../results/run-results.ts';
 import { isTrialRun } from '../runs.ts';
-import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 
 /** One or several runs of a job that didn't start. */
 export interface Absence extends DueTimes {
@@ -180,18 +180,18 @@ export function recordDroppedWork(
     return;
   }
   const skipped = isRequested
-    ? notRepeated(job, scheduledAtMs, reason, nowNs)
+    ? notDoneRuns(job, scheduledAtMs, reason, nowNs)
     : skippedAt(job, scheduledAtMs, reason, cause);
   const runStamp = isWholeRun ? run.runStamp : undefined;
   const startedBy = isRequested ? undefined : run?.startedBy;
   recordAbsence(ledger, { ...skipped, isDue: skipped.isDue && isWholeRun, runStamp, startedBy }, out);
 }
 
-const notRepeated = (job: JobName, requestedMs: WallMs, reason: Reason, nowNs: WallNs): Absence =>
+const notDoneRuns = (job: JobName, requestedMs: WallMs, reason: Reason, nowNs: WallNs): Absence =>
   skippedAt(job, wallMsOf(nowNs), { ...reason, request: 'repetition', requestedMs }, 'manual');
 
 /** Records why a due time could not be repeated. */
-export function recordNotRepeated(
+export function recordNotDone(
   ledger: Ledger,
   job: JobName,
   dueMs: WallMs,
@@ -199,7 +199,7 @@ export function recordNotRepeated(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  if (ledger.job(job) !== undefined) recordAbsence(ledger, notRepeated(job, dueMs, reason, nowNs), out);
+  if (ledger.job(job) !== undefined) recordAbsence(ledger, notDoneRuns(job, dueMs, reason, nowNs), out);
 }
 
 /** Records a planned run that didn't start, at its planned time. */

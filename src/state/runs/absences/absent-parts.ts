@@ -9,11 +9,11 @@ import type { AssignItem } from '../command-fields.ts';
 import type { StartRequest } from '../entrance/requests.ts';
 import { awaitsNode, boundToNode, isFirstAttempt } from '../launch/launch-rules.ts';
 import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../launch/purposes.ts';
+import { laterWorkIn } from '../not-done/later-work.ts';
 import { because, type Reason, reasonOfAbsence } from '../reasons/reasons.ts';
 import type { EndedRun, Run, RunRef, UnplacedWork, WorkRef } from '../records.ts';
 import { isRunResult, isStoppedResult, newlyAbsentNodes } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
-import { laterWorkIn } from '../unrepeated/later-work.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { recordAbsence, skippedAt } from './absences.ts';
 

@@ -7,7 +7,7 @@ import {
   wallMsOf,
   wallNsOf,
 } from '../../../common/units.ts';
-import { scanUnrepeatedOfNode } from '../../jobs/instances/instance-reads.ts';
+import { scanNotDoneOfNode } from '../../jobs/instances/instance-reads.ts';
 import { removeInstancesOn } from '../../jobs/instances/instances.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -17,8 +17,8 @@ import { isShortLivedNode } from '../../nodes/targets.ts';
 import { applyNodeFinding, endMissesOf, reportRemovedAgent } from '../../problems/apply-findings.ts';
 import { dropRows, endFailureProblem } from '../../problems/spreading-failures.ts';
 import { settleRun } from '../entrance/enter-run.ts';
+import { settlePartsOfNode } from '../not-done/settle-work.ts';
 import { because } from '../reasons/reasons.ts';
-import { settlePartsOfNode } from '../unrepeated/settle-work.ts';
 import { withdrawPart } from './absent-parts.ts';
 
 /** Called when a user has removed a node. Nothing waits for its parts any longer, and they are no longer owed. */
@@ -33,11 +33,11 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   ledger.nodeRows.forgetIdleOn(node);
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
   const listing: JobName[] = [];
-  scanUnrepeatedOfNode(ledger.runs.reads, node, ({ job, nodes, onlyNode }) => {
+  scanNotDoneOfNode(ledger.runs.reads, node, ({ job, nodes, onlyNode }) => {
     if (nodes?.includes(node) || onlyNode?.node === node) listing.push(job);
   });
   for (const job of settlePartsOfNode(ledger, node, listing))
-    if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
+    if (ledger.job(job)?.notDone === null) endMissesOf(ledger, job, wallMsOf(nowNs));
   for (const job of failing) if (ledger.job(job)?.failure === null) endFailureProblem(ledger, job, wallMsOf(nowNs));
 }
 

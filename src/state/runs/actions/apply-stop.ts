@@ -1,5 +1,5 @@
-import { executionId, type WallNs } from '../../../common/units.ts';
-import { stopExecution } from '../../jobs/apply-job.ts';
+import { attemptIdOf, type WallNs } from '../../../common/units.ts';
+import { requestStop } from '../../jobs/apply-job.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -9,7 +9,7 @@ import { settleRun } from '../entrance/enter-run.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { wakeRun } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, Run, UnplacedWork } from '../records.ts';
 import { isStoppable, withStop } from '../results/run-results.ts';
 import {
   dropIfWaiting,
@@ -21,14 +21,14 @@ import {
 } from '../waiting/drop-work.ts';
 
 /**
- * Stops an execution at a client's request. If it has already ended, its pending retry is dropped, which ends the run.
+ * Stops an attempt at a client's request. If it has already ended, its pending retry is dropped, which ends the run.
  * Repeating the request has no further effect.
  */
 export function applyStop(ledger: Ledger, command: Stop, out: Change[]): CommandResult {
   const { job, stamp, node } = command;
   const record = ledger.runs.execution(job, stamp, node);
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
-  const id = executionId(stamp, node);
+  const id = attemptIdOf(stamp, node);
   if (record === undefined) return refused('execution_not_found', `job ${job} has no attempt ${id}`);
   const next = record.state.result === 'running' ? null : nextAttemptOf(ledger, record);
   const isStopped = stopAttempt(ledger, record, next, command.nowNs, out);
@@ -38,18 +38,18 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
 /** `next`: the retry that waits. Returns false if there is nothing to stop. */
 function stopAttempt(
   ledger: Ledger,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   next: UnplacedWork | null,
   nowNs: WallNs,
   out: Change[],
 ): boolean {
   const { job, stamp, node, runStamp } = record;
   const isRunning = isStoppable(record);
-  if (isRunning) stopExecution(ledger, record, 'request', out);
+  if (isRunning) requestStop(ledger, record, 'request', out);
   if (next === null) return isRunning;
   if (!isRunning) markRetryCancelled(ledger, record, 'request');
-  // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
-  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason: 'request' });
+  // The dispatcher needs this too, because other attempts of the job may have waited for the capacity of the retry.
+  out.push({ type: 'attemptStopping', id: attemptIdOf(stamp, node), job, runStamp, reason: 'request' });
   dropRetry(ledger, next, nowNs, out);
   return true;
 }
@@ -80,7 +80,7 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
 
 /** `work`: all waiting attempts of the run. */
 export function stopRun(ledger: Ledger, run: Run, work: readonly UnplacedWork[], nowNs: WallNs, out: Change[]): void {
-  const executions = ledger.runs.executionsOf(run);
+  const attempts = ledger.runs.attemptsOfRun(run);
   const waiting = work.filter(({ reason }) => isFirstAttempt(reason));
   const [first] = waiting;
   if (first !== undefined) {
@@ -90,9 +90,9 @@ export function stopRun(ledger: Ledger, run: Run, work: readonly UnplacedWork[],
     settleRun(ledger, run, nowNs, out);
   }
   const retries = new Map(work.map((one) => [one.repeats, one]));
-  for (const { job, stamp, node } of executions) {
+  for (const { job, stamp, node } of attempts) {
     const record = ledger.runs.execution(job, stamp, node);
-    if (record !== undefined) stopAttempt(ledger, record, retries.get(executionId(stamp, node)) ?? null, nowNs, out);
+    if (record !== undefined) stopAttempt(ledger, record, retries.get(attemptIdOf(stamp, node)) ?? null, nowNs, out);
   }
   // The attempt that a retry repeats may no longer be stored.
   for (const retry of work) if (ledger.work(retry.job, retry.stamp) !== undefined) dropRetry(ledger, retry, nowNs, out);

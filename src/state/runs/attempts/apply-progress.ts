@@ -1,4 +1,4 @@
-import { executionId } from '../../../common/units.ts';
+import { attemptIdOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -15,10 +15,10 @@ export function applyProgress(
       ledger.runs.execution(job, stamp, node) ?? ledger.runs.execution(ledger.currentName(job), stamp, node);
     if (record?.state.result !== 'running') continue;
     const known = record.progress ?? noProgress;
-    ledger.runs.putExecution({ ...record, progress: mergeProgress(known, progress) });
+    ledger.runs.putAttempt({ ...record, progress: mergeProgress(known, progress) });
     if (progress.waitingFor === known.waitingFor) continue;
-    const id = executionId(stamp, node);
-    out.push({ type: 'executionWaiting', id, job: record.job, runStamp: record.runStamp, reason: progress.waitingFor });
+    const id = attemptIdOf(stamp, node);
+    out.push({ type: 'attemptWaiting', id, job: record.job, runStamp: record.runStamp, reason: progress.waitingFor });
   }
   return DONE;
 }

@@ -1,5 +1,5 @@
 import { assertNever } from '../../../common/assert.ts';
-import { executionId, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { attemptIdOf, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { withFields } from '../../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../../inbound/deadlines.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -15,22 +15,22 @@ import type { AttemptReport, FinishItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { countAttempts, utcDayOf } from '../history/attempt-counts.ts';
 import { correctDeletedRun, finishDeleted, lostAttemptKey } from '../history/deleted-runs.ts';
-import { hasSurplusExecutions, isTurnToPrune } from '../history/retention.ts';
+import { hasSurplusAttempts, isTurnToPrune } from '../history/retention.ts';
 import { isStartedLate } from '../launch/launch-rules.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
 import { planAttemptsChanged } from '../planned/plan-events.ts';
 import { removeExpiredPlans } from '../planned/plan-expiry.ts';
 import { retryWaits } from '../planned/plan-queue.ts';
 import { because } from '../reasons/reasons.ts';
-import type { ExecutionRecord } from '../records.ts';
+import type { AttemptRecord } from '../records.ts';
 import { countResult } from '../results/job-counters.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import { nextAttempt } from '../retries/retries.ts';
 import { releasedMsOf } from '../timing/held-work.ts';
 import { nodeEnded, repeatedBy } from '../waiting/drop-work.ts';
 import { waitAgain } from '../waiting/returned-attempts.ts';
+import { detailsOf } from './attempt-result.ts';
 import { type AttemptState, firstResultOf, isReportedByApplication, plainStates } from './attempt-state.ts';
-import { detailsOf } from './execution-result.ts';
 import { countingAttemptOf, recordLateResult, withLateResult } from './late-result.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { deadlineOf } from './run-timeout.ts';
@@ -100,7 +100,7 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
 
 function finishOrReturn(
   ledger: Ledger,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   item: AttemptReport,
   nowNs: WallNs,
   out: Change[],
@@ -110,11 +110,11 @@ function finishOrReturn(
     item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, awaited, nowNs, out);
   if (!waitsAgain) finish(ledger, record, item, nowNs, out);
   const planned = record.startedBy?.how === 'plan' ? ledger.runs.open(record) : undefined;
-  if (planned !== undefined) planAttemptsChanged(ledger.runs, planned, ledger.runs.executionsOf(planned));
+  if (planned !== undefined) planAttemptsChanged(ledger.runs, planned, ledger.runs.attemptsOfRun(planned));
 }
 
 interface FoundAttempt {
-  readonly record: ExecutionRecord;
+  readonly record: AttemptRecord;
   /** The report, with the current name of the job. */
   readonly item: AttemptReport;
   /** Whether it is a lost attempt that has outlived its job. */
@@ -126,7 +126,7 @@ function findAttempt(ledger: Ledger, item: AttemptReport): FoundAttempt | undefi
   if (record !== undefined) return { record, item, isDeleted: false };
   const renamed = ledger.renamed(item);
   if (renamed !== null) return findAttempt(ledger, renamed);
-  const lost = ledger.overlay.table('attempts').get(lostAttemptKey(executionId(item.stamp, item.node)));
+  const lost = ledger.overlay.table('attempts').get(lostAttemptKey(attemptIdOf(item.stamp, item.node)));
   return lost && { record: lost, item, isDeleted: true };
 }
 
@@ -140,13 +140,13 @@ const stateAfter = ({ outcome, isByApplication }: AttemptReport): AttemptState =
   isByApplication && outcome !== 'lost' ? { type: 'reported', result: outcome } : plainStates[outcome];
 
 /** The result stays, but only the report has the application's output and error. */
-function confirm(ledger: Ledger, record: ExecutionRecord, item: AttemptReport): void {
+function confirm(ledger: Ledger, record: AttemptRecord, item: AttemptReport): void {
   const reported = withLateResult(ledger, record, item);
-  ledger.runs.putExecution({ ...reported, state: stateAfter(item) });
+  ledger.runs.putAttempt({ ...reported, state: stateAfter(item) });
 }
 
 /** Stores result and output, updates the counters, and then schedules a retry or ends the run. */
-function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, nowNs: WallNs, out: Change[]): void {
+function finish(ledger: Ledger, record: AttemptRecord, item: AttemptReport, nowNs: WallNs, out: Change[]): void {
   dropDeadline(ledger, record);
   const job = ledger.job(item.job);
   if (job === undefined) {
@@ -155,7 +155,7 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
-  ledger.runs.putExecution(ended);
+  ledger.runs.putAttempt(ended);
   noteConnectionWait(ledger, ended);
   const succeeded = Number(firstResultOf(ended) === 'success');
   countAttempts(ledger.overlay.table('attemptDays'), {
@@ -164,17 +164,17 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
     failed: 1 - succeeded,
   });
   noteIgnoredRetry(ledger, ended);
-  const executionsRunning = job.executionsRunning - 1;
-  const counted = ledger.changeProgress(job, { executionsRunning, ...countResult(ledger, job, record, item) });
+  const attemptsRunning = job.attemptsRunning - 1;
+  const counted = ledger.changeProgress(job, { attemptsRunning, ...countResult(ledger, job, record, item) });
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
   const again = nextAttempt(ledger, counted, ended, item, nowNs);
   out.push({
-    type: 'executionEnded',
-    id: executionId(item.stamp, item.node),
+    type: 'attemptEnded',
+    id: attemptIdOf(item.stamp, item.node),
     job: item.job,
     runStamp: record.runStamp,
     outcome: item.outcome,
-    hasSurplus: hasSurplusExecutions(counted) && isTurnToPrune(ledger.runs.get(record)),
+    hasSurplus: hasSurplusAttempts(counted) && isTurnToPrune(ledger.runs.get(record)),
     node: item.node,
     attempt: record.attempt,
     startedAtNs: item.startedAtNs,
@@ -200,7 +200,7 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
 }
 
 /** A node gets a few more calls than it has connections, so a run that was handed over on time can still start late. */
-function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
+function noteConnectionWait(ledger: Ledger, ended: AttemptRecord): void {
   const { cause, attempt, startedAtNs, measured } = ended;
   if (measured?.connectionWaitMs === undefined) return;
   if (cause !== 'schedule' || attempt > 1 || !isStartedLate(releasedMsOf(ended), startedAtNs)) return;
@@ -208,7 +208,7 @@ function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
 }
 
 /** A retry has the same `webhook-id`. An application that still remembers it answers at once, without doing the work. */
-function noteIgnoredRetry(ledger: Ledger, attempt: ExecutionRecord): void {
+function noteIgnoredRetry(ledger: Ledger, attempt: AttemptRecord): void {
   const isInferred = attempt.state.type === 'ended' && hasSucceeded(attempt);
   const before = isInferred ? repeatedBy(ledger, attempt) : undefined;
   if (before === undefined || !isReportedByApplication(before) || hasSucceeded(before)) return;
@@ -216,7 +216,7 @@ function noteIgnoredRetry(ledger: Ledger, attempt: ExecutionRecord): void {
 }
 
 /** The application has accepted the call, so the attempt goes on without its node. */
-function detach(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: Change[]): void {
+function detach(ledger: Ledger, record: AttemptRecord, item: FinishItem, out: Change[]): void {
   const { startedAtNs, output, resultWithinMs = 0, measured } = item;
   const [job, assignedMs] = [ledger.job(record.job), wallMsOf(record.startedAtNs)];
   const untilMs = Math.min(
@@ -225,7 +225,7 @@ function detach(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: 
   );
   const accepted = withMoreOutput(ledger, { ...record, startedAtNs, ...detailsOf({ measured }) }, output);
   awaitResult(ledger, accepted, wallMs(Math.ceil(untilMs)));
-  out.push({ type: 'executionDetached', id: executionId(record.stamp, record.node), job: record.job });
+  out.push({ type: 'attemptDetached', id: attemptIdOf(record.stamp, record.node), job: record.job });
 }
 
 /** The last report of an attempt that runs elsewhere contains its earlier output. */
@@ -234,10 +234,10 @@ const quotedOutputOf = (item: FinishItem): Uint8Array =>
     ? quotableOutput(plainOutput(item, item.output), item.printedPasswords)
     : withheldOutput(item.failedProcessor);
 
-const withoutOutput = ({ shortOutput: _, ...record }: ExecutionRecord): ExecutionRecord => record;
+const withoutOutput = ({ shortOutput: _, ...record }: AttemptRecord): AttemptRecord => record;
 
-/** If an execution couldn't be stopped, and has ended by itself, its own result counts. */
-function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): ExecutionRecord {
+/** If an attempt couldn't be stopped, and has ended by itself, its own result counts. */
+function withoutProgress(running: AttemptRecord, { outcome }: FinishItem): AttemptRecord {
   if (running.progress === undefined) return running;
   const { progress, ...record } = running;
   if (!progress.isStopRefused || outcome === 'lost') return record;
@@ -245,8 +245,8 @@ function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): Exe
   return { ...others, stop: null };
 }
 
-/** Returns the record of an execution that has ended. */
-const endOf = (record: ExecutionRecord, item: AttemptReport): ExecutionRecord =>
+/** Returns the record of an attempt that has ended. */
+const endOf = (record: AttemptRecord, item: AttemptReport): AttemptRecord =>
   withFields(record.state.type === 'awaited' ? withoutOutput(record) : withoutProgress(record, item), {
     startedAtNs: item.startedAtNs,
     finishedAtNs: item.finishedAtNs,
@@ -257,7 +257,7 @@ const endOf = (record: ExecutionRecord, item: AttemptReport): ExecutionRecord =>
     ...detailsOf(item),
   });
 
-function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
+function endOfNode(ledger: Ledger, ended: AttemptRecord, nowNs: WallNs, out: Change[]): void {
   const run = ledger.runs.open(ended);
   if (run === undefined) return;
   const counting = countingAttemptOf(ledger, ended);

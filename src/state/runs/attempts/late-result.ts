@@ -1,5 +1,5 @@
 import { assert } from '../../../common/assert.ts';
-import { executionId, type WallNs, wallMs } from '../../../common/units.ts';
+import { attemptIdOf, type WallNs, wallMs } from '../../../common/units.ts';
 import { deliveryRunEnded } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -11,17 +11,17 @@ import type { AttemptReport, NoteRunning } from '../command-fields.ts';
 import { enterRun, settleRun } from '../entrance/enter-run.ts';
 import { purposeOf } from '../launch/purposes.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
+import { isOutstanding } from '../not-done/not-done-reads.ts';
 import { wakeRun } from '../planned/sleeping-retries.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, Run, UnplacedWork } from '../records.ts';
 import { announceResult } from '../results/close-run.ts';
 import { endRun } from '../results/end-run.ts';
 import { countResult } from '../results/job-counters.ts';
 import { countNode, hasSucceeded, uncountNode } from '../results/run-results.ts';
 import { nextAttempt } from '../retries/retries.ts';
-import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { nextAttemptOf, repeatedBy } from '../waiting/drop-work.ts';
+import { detailsOf } from './attempt-result.ts';
 import { correctedState } from './attempt-state.ts';
-import { detailsOf } from './execution-result.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 
 /*
@@ -32,7 +32,7 @@ import { openUnplacedWork } from './open-attempt.ts';
 /** Stores the whole result of an attempt that had already ended, and corrects its run. */
 export function recordLateResult(
   ledger: Ledger,
-  before: ExecutionRecord,
+  before: AttemptRecord,
   item: AttemptReport,
   nowNs: WallNs,
   out: Change[],
@@ -42,7 +42,7 @@ export function recordLateResult(
   const job = ledger.job(before.job);
   assert(job !== undefined, 'the attempts that have ended are deleted with their job');
   const reported = withLateResult(ledger, before, item);
-  ledger.runs.putExecution(reported);
+  ledger.runs.putAttempt(reported);
   // A lost attempt was already counted as an error.
   if (outcome === 'success' || before.state.result === 'success')
     ledger.changeProgress(job, countResult(ledger, job, before, item));
@@ -57,7 +57,7 @@ export function recordLateResult(
 /** The failure of a lost attempt gets its retry, unless the work was settled, or a later run has started. */
 function retryLateFailure(
   ledger: Ledger,
-  failed: ExecutionRecord,
+  failed: AttemptRecord,
   item: AttemptReport,
   nowNs: WallNs,
   out: Change[],
@@ -87,7 +87,7 @@ function reopen(ledger: Ledger, job: JobRecord, run: Run): Run {
   return { ...rest, result: null, endedAtMs: wallMs(0), reopened: { result, endedAtMs, succeeded } };
 }
 
-export function withLateResult(ledger: Ledger, before: ExecutionRecord, item: AttemptReport): ExecutionRecord {
+export function withLateResult(ledger: Ledger, before: AttemptRecord, item: AttemptReport): AttemptRecord {
   const { shortOutput: _, compressedBytes: __, ending, ...kept } = before;
   const { startedAtNs, finishedAtNs, output, droppedBytes } = item;
   // If the report has no ending, that of the loss still says why the result was late.
@@ -113,12 +113,12 @@ type Sequel =
   | { readonly type: 'waiting'; readonly work: UnplacedWork }
   | { readonly type: 'running' }
   /** `last` has ended, and the run has counted it. It may be the attempt itself. */
-  | { readonly type: 'ended'; readonly last: ExecutionRecord };
+  | { readonly type: 'ended'; readonly last: AttemptRecord };
 
 function findSequel(
   ledger: Ledger,
-  before: ExecutionRecord,
-  later: readonly ExecutionRecord[],
+  before: AttemptRecord,
+  later: readonly AttemptRecord[],
   isSuccess: boolean,
 ): Sequel {
   const last = later.at(-1) ?? before;
@@ -133,15 +133,15 @@ function findSequel(
 /** A success of any attempt settles its part of the run. A failure only counts if no attempt follows it. Returns whether it counts. */
 function correctPart(
   ledger: Ledger,
-  before: ExecutionRecord,
-  reported: ExecutionRecord,
+  before: AttemptRecord,
+  reported: AttemptRecord,
   nowNs: WallNs,
   out: Change[],
 ): boolean {
   const later = laterAttemptsOf(ledger, reported);
   const sequel = findSequel(ledger, before, later, hasSucceeded(reported));
   if (sequel.type === 'other_counts') return false;
-  for (const attempt of later) ledger.runs.putExecution({ ...attempt, isSurplus: true });
+  for (const attempt of later) ledger.runs.putAttempt({ ...attempt, isSurplus: true });
   const run = ledger.runs.get(reported);
   assert(run !== undefined, 'a reported attempt must belong to a run');
   // A running attempt keeps its slot. When it ends, `countingAttemptOf` finds this one.
@@ -152,7 +152,7 @@ function correctPart(
   }
   ledger.deleteWork(sequel.work);
   ledger.runs.put(countNode(run, reported));
-  out.push({ type: 'executionDetached', id: executionId(reported.stamp, reported.node), job: reported.job });
+  out.push({ type: 'attemptDetached', id: attemptIdOf(reported.stamp, reported.node), job: reported.job });
   settleRun(ledger, reported, nowNs, out);
   return true;
 }
@@ -161,7 +161,7 @@ function correctRun(
   ledger: Ledger,
   before: Run,
   counted: Run,
-  reported: ExecutionRecord,
+  reported: AttemptRecord,
   nowNs: WallNs,
   out: Change[],
 ): void {
@@ -177,20 +177,20 @@ function correctRun(
 }
 
 /** Returns the attempts that have repeated this one, in their order. */
-function laterAttemptsOf(ledger: Ledger, first: ExecutionRecord): readonly ExecutionRecord[] {
+function laterAttemptsOf(ledger: Ledger, first: AttemptRecord): readonly AttemptRecord[] {
   const lastStamp = ledger.runs.get(first)?.more?.lastStamp ?? 0n;
   if (lastStamp <= first.stamp) return [];
-  const repetitions = ledger.runs.executionsOf(first).filter(({ repeats }) => repeats !== undefined);
+  const repetitions = ledger.runs.attemptsOfRun(first).filter(({ repeats }) => repeats !== undefined);
   const byRepeated = new Map(repetitions.map((attempt) => [attempt.repeats, attempt]));
-  const nextOf = ({ stamp, node }: ExecutionRecord): ExecutionRecord | undefined =>
-    byRepeated.get(executionId(stamp, node));
-  const later: ExecutionRecord[] = [];
+  const nextOf = ({ stamp, node }: AttemptRecord): AttemptRecord | undefined =>
+    byRepeated.get(attemptIdOf(stamp, node));
+  const later: AttemptRecord[] = [];
   for (let next = nextOf(first); next !== undefined; next = nextOf(next)) later.push(next);
   return later;
 }
 
 /** Returns the attempt whose result counts for a part of a run, given its last one. */
-export function countingAttemptOf(ledger: Ledger, last: ExecutionRecord): ExecutionRecord {
+export function countingAttemptOf(ledger: Ledger, last: AttemptRecord): AttemptRecord {
   const earlier = last.isSurplus === true ? repeatedBy(ledger, last) : undefined;
   return earlier === undefined ? last : countingAttemptOf(ledger, earlier);
 }
@@ -200,7 +200,7 @@ export function applyNoteRunning(ledger: Ledger, { items, nowMs }: NoteRunning):
   for (const { job, stamp, node } of items) {
     const record = ledger.runs.execution(ledger.currentName(job), stamp, node);
     if (record?.state.type === 'lost')
-      ledger.runs.putExecution({ ...record, state: { ...record.state, runningAtMs: nowMs } });
+      ledger.runs.putAttempt({ ...record, state: { ...record.state, runningAtMs: nowMs } });
   }
   return DONE;
 }

@@ -1,4 +1,4 @@
-import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../common/units.ts';
+import type { AttemptId, Epoch, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../common/units.ts';
 import {
   amount,
   bytes,
@@ -20,18 +20,18 @@ import {
   text,
 } from '../../../encoding/shapes.ts';
 import { requester } from '../../access/records.ts';
-import type { ExecutionStart } from '../../machine/changes.ts';
+import type { AttemptStart } from '../../machine/changes.ts';
 import { origin } from '../../machine/command-results.ts';
 import { runSeries, startPermission, stopReason } from '../records.ts';
-import { resultDetails } from './execution-result.ts';
+import { resultDetails } from './attempt-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 
 /*
- * What the leader and the nodes tell each other about executions. The fields are in the order on the wire, so new ones
+ * What the leader and the nodes tell each other about attempts. The fields are in the order on the wire, so new ones
  * must be added at the end.
  */
 
-/** Proves that a leader has told an outbound agent this term, this stamp, or the end of the execution with this ID. */
+/** Proves that a leader has told an outbound agent this term, this stamp, or the end of the attempt with this ID. */
 export const receipt = record({
   kind: oneOf('term', 'stamp', 'end'),
   value: text(),
@@ -42,10 +42,10 @@ export type Receipt = Static<typeof receipt>;
 
 /** How far the cluster's state had progressed when the node last heard about it. */
 export const seenState = record({
-  /** The highest stamp (launch number) that the node knows, from its own executions or from the leader. */
+  /** The highest stamp (launch number) that the node knows, from its own attempts or from the leader. */
   lastStamp: long<Stamp>(),
-  /** The execution of this node whose result was committed last. Null if there is none. */
-  lastEnded: nullable(text<ExecutionId>()),
+  /** The attempt of this node whose result was committed last. Null if there is none. */
+  lastEnded: nullable(text<AttemptId>()),
   /** The latest receipt of each kind. */
   receipts: later(listOf(receipt)),
 });
@@ -81,14 +81,14 @@ export const refusedAttach = {
 export type RefusedAttach = StaticFields<typeof refusedAttach>;
 
 /**
- * A piece of output for clients that follow an execution. `offset` is the number of bytes that the execution wrote
+ * A piece of output for clients that follow an attempt. `offset` is the number of bytes that the attempt wrote
  * before it.
  * - `live`: new output since the last piece.
  * - `soFar`: all stored output, for a client that has just begun to follow.
  * - `last`: the rest of the output. `closing` has the lines that Carillon adds to the recorded output.
  */
 export const outputFields = {
-  id: text<ExecutionId>(),
+  id: text<AttemptId>(),
   part: oneOf('live', 'soFar', 'last'),
   offset: count(),
   chunk: bytes,
@@ -112,23 +112,23 @@ const workerEpoch = {
   /** True if the machine has not been rebooted since the previous epoch. */
   sameBoot: flag,
   /**
-   * The journal contains all executions that were started in this epoch or later. Entries of earlier epochs are missing
+   * The journal contains all attempts that were started in this epoch or later. Entries of earlier epochs are missing
    * if the journal was deleted, and may be missing after a reboot.
    */
   journalSince: count<Epoch>(),
 };
 export type WorkerEpoch = StaticFields<typeof workerEpoch>;
 
-const ids = listOf(text<ExecutionId>());
+const ids = listOf(text<AttemptId>());
 
 /** Messages of the leader that the actor passes to the worker unchanged. */
 export const leaderRequests = {
   /**
-   * Sends SIGTERM to all processes of the execution, and SIGKILL after `graceMs`. Repeated requests have no effect.
+   * Sends SIGTERM to all processes of the attempt, and SIGKILL after `graceMs`. Repeated requests have no effect.
    * Unknown IDs are ignored: if the start request arrives later, it also contains the stop request.
    */
-  stopExecution: { id: text<ExecutionId>(), graceMs: amount(), reason: stopReason },
-  /** The results of these executions are committed, so the node may forget the executions. */
+  stopExecution: { id: text<AttemptId>(), graceMs: amount(), reason: stopReason },
+  /** The results of these attempts are committed, so the node may forget the attempts. */
   committed: { ids, receipt: later(receipt) },
   /**
    * Renews this node's lease, in response to `leaseRenewal`. Ignored if `epoch` is not this node's epoch. `sentAtMs` is
@@ -145,11 +145,11 @@ export const leaderRequests = {
     isEndless: later(flag),
     receipt: later(receipt),
   },
-  /** Sets whether a client follows the output of all executions. Reset when a leader sends `attach`. */
+  /** Sets whether a client follows the output of all attempts. Reset when a leader sends `attach`. */
   watchAllOutput: { isWanted: flag },
   /**
-   * The leader has recorded these executions as lost. If one of them has not begun yet, it must not begin. If its job
-   * must not overlap, it is stopped. Other running executions continue.
+   * The leader has recorded these attempts as lost. If one of them has not begun yet, it must not begin. If its job
+   * must not overlap, it is stopped. Other running attempts continue.
    */
   giveUp: { ids },
 };
@@ -157,72 +157,70 @@ export const leaderRequests = {
 export type LeaderRequest =
   | Messages<typeof leaderRequests>
   /**
-   * Starts an execution. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the execution
-   * is already known, the request is acknowledged, but the execution is not started again.
+   * Starts an attempt. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the attempt
+   * is already known, the request is acknowledged, but the attempt is not started again.
    */
-  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart; readonly receipt?: Receipt };
+  | { readonly type: 'start'; readonly term: Term; readonly start: AttemptStart; readonly receipt?: Receipt };
 
-/** The end of what an execution has written so far, and the number of earlier bytes. */
+/** The end of what an attempt has written so far, and the number of earlier bytes. */
 const writtenOutput = record({ output: bytes, droppedBytes: count() });
 export type WrittenOutput = Static<typeof writtenOutput>;
 
 /** Messages to the dispatcher. */
 export const workerEvents = {
   /**
-   * The report that a node sends after `attach`. If an execution is in none of the lists, it has never started on this
+   * The report that a node sends after `attach`. If an attempt is in none of the lists, it has never started on this
    * node, unless the node received it in an epoch before `journalSince`.
    */
   workerReport: {
     node: text<NodeName>(),
     ...workerEpoch,
     running: ids,
-    /** Executions that have ended, but whose results may not be committed yet. The results follow this report. */
+    /** Attempts that have ended, but whose results may not be committed yet. The results follow this report. */
     finished: ids,
-    /** Executions that were running when the node or their keeper ended. Their processes have been killed. */
-    interrupted: listOf(
-      record({ id: text<ExecutionId>(), startedAtNs: long<WallNs>(), written: later(writtenOutput) }),
-    ),
+    /** Attempts that were running when the node or their keeper ended. Their processes have been killed. */
+    interrupted: listOf(record({ id: text<AttemptId>(), startedAtNs: long<WallNs>(), written: later(writtenOutput) })),
     seen: optional(seenState),
     /** True if the journal had a wrong checksum when the node started, so that its later records were ignored. */
     isJournalDamaged: optional(flag),
-    /** The job of each running execution, so that the leader can find those that are recorded as lost. */
+    /** The job of each running attempt, so that the leader can find those that are recorded as lost. */
     runningJobs: optional(listOf(text<JobName>())),
     /** True if the node has announced its absence. Otherwise, its lease is no longer than usual. */
     isHandingOver: later(flag),
   },
-  /** Requests a renewal of the lease under which the node runs its executions. */
+  /** Requests a renewal of the lease under which the node runs its attempts. */
   leaseRenewal: {
     node: text<NodeName>(),
     epoch: count<Epoch>(),
     /** A time of the node's monotonic clock. The leader copies it to its response, `leaseGranted`. */
     sentAtMs: amount<MonoMs>(),
     /**
-     * True if the node shuts down, so the leader must send it no new executions. To report this immediately, the node
+     * True if the node shuts down, so the leader must send it no new attempts. To report this immediately, the node
      * sends an additional request for renewal when the shutdown begins.
      */
     isStopping: flag,
     /**
-     * The progress of the executions that run outside of the nodes. It is repeated regularly, so a lost message or a
+     * The progress of the attempts that run outside of the nodes. It is repeated regularly, so a lost message or a
      * new leader needs no special handling. After a change, the node sends an additional request with only this change.
      */
-    outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
+    outside: optional(listOf(record({ id: text<AttemptId>(), progress: outsideProgress }))),
     /** True if the node has ignored starts because it had no lease. The leader repeats them after the grant. */
     awaitsStarts: later(flag),
-    /** `preparing`: the node waits for the executions that no keeper runs. `ready`: its absence must be recorded now. */
+    /** `preparing`: the node waits for the attempts that no keeper runs. `ready`: its absence must be recorded now. */
     handover: later(oneOf('preparing', 'ready')),
     /** True while the lease has no end. Otherwise, only the response to this request or a later one can change that. */
     isEndless: later(flag),
   },
-  startAcknowledged: { id: text<ExecutionId>(), startedAtNs: long<WallNs>() },
-  /** The node refuses the request, and has definitely not started the execution. */
+  startAcknowledged: { id: text<AttemptId>(), startedAtNs: long<WallNs>() },
+  /** The node refuses the request, and has definitely not started the attempt. */
   startRefused: {
-    id: text<ExecutionId>(),
+    id: text<AttemptId>(),
     node: text<NodeName>(),
     reason: oneOf('stale_term', 'other_epoch', 'stopping'),
   },
   executionFinished: {
-    id: text<ExecutionId>(),
-    /** The job of the execution. Null if it isn't in the journal. */
+    id: text<AttemptId>(),
+    /** The job of the attempt. Null if it isn't in the journal. */
     job: nullable(text<JobName>()),
     startedAtNs: long<WallNs>(),
     finishedAtNs: long<WallNs>(),
@@ -230,7 +228,7 @@ export const workerEvents = {
     /** The error line followed by the output, in Dkron's format. Limited to the maximum output size. */
     output: bytes,
     droppedBytes: count(),
-    /** True if the execution must not be retried. */
+    /** True if the attempt must not be retried. */
     isFinal: optional(flag),
     ...optionalFields(resultDetails),
     // The values are not sorted, as in earlier releases.
@@ -253,8 +251,8 @@ export const refusingNode = record({
 export type RefusingNode = Static<typeof refusingNode>;
 
 /** A running execution with the latest piece of its output, as in Dkron's /v1/busy. */
-export const busyExecution = record({
-  id: text<ExecutionId>(),
+export const busyAttempt = record({
+  id: text<AttemptId>(),
   job: text<JobName>(),
   node: text<NodeName>(),
   runStamp: long<Stamp>(),
@@ -262,7 +260,7 @@ export const busyExecution = record({
   startedAtNs: long<WallNs>(),
   latestOutput: bytes,
 });
-export type BusyExecution = Static<typeof busyExecution>;
+export type BusyAttempt = Static<typeof busyAttempt>;
 
 /** A request to run a job now, which a server sends to the leader. */
 export const manualRun = {

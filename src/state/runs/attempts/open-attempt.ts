@@ -12,19 +12,19 @@ import { hasNotificationFor } from '../../notifications/notify-policy.ts';
 import { withSeries } from '../../reruns/run-series.ts';
 import { lateLaunchesOfRun } from '../../schedules/catchup.ts';
 import type { DefaultTimezone } from '../../settings/records.ts';
-import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
+import { dropSurplus, hasSurplusAttempts, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
 import { boundToNode, isExclusive, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
 import { isPart } from '../launch/purposes.ts';
 import { planAttemptStarted } from '../planned/plan-events.ts';
-import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
+import type { AttemptRecord, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { findLastSuccessMs } from '../results/last-success.ts';
 import { isTrialRun } from '../runs.ts';
 import { waitOf } from '../waiting/capacity.ts';
+import { attemptStart } from './attempt-start.ts';
 import { plainStates } from './attempt-state.ts';
-import { executionStart } from './execution-start.ts';
 
 export type Opening = Pick<
-  ExecutionRecord,
+  AttemptRecord,
   'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause' | 'repeats'
 >;
 
@@ -40,7 +40,7 @@ export function openOrQueue(
   const job = ledger.job(opening.job);
   const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null }, nowNs);
   if (job === undefined || waitsFor === null) {
-    openExecution(ledger, opening, target, nowNs, out);
+    openAttempt(ledger, opening, target, nowNs, out);
     return;
   }
   const sinceMs = wallMsOf(nowNs);
@@ -54,12 +54,12 @@ export function openOrQueue(
   );
 }
 
-export function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
+export function openAttempt(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(opening.job);
   const run = ledger.runs.open(opening);
   assert(job !== undefined && run !== undefined, 'an attempt must belong to an open run of a job');
   // Lists all fields, because object spread took 5 % of the time for applying commands.
-  const record: { -readonly [Key in keyof ExecutionRecord]: ExecutionRecord[Key] } = {
+  const record: { -readonly [Key in keyof AttemptRecord]: AttemptRecord[Key] } = {
     stamp: opening.stamp,
     runStamp: opening.runStamp,
     job: opening.job,
@@ -86,24 +86,23 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   if (heldUntilMs !== undefined) record.heldUntilMs = heldUntilMs;
   if (repeats !== undefined) record.repeats = repeats;
   if (isKept) record.keepsSlot = true;
-  ledger.runs.addExecution(withLastSuccess(ledger, job, withSeries(job, run)), record);
+  ledger.runs.storeAttempt(withLastSuccess(ledger, job, withSeries(job, run)), record);
   planAttemptStarted(ledger.runs, run);
   const { retention } = job;
-  const executionsKept = job.executionsKept + 1;
-  const executionsRunning = job.executionsRunning + 1;
+  const attemptsKept = job.attemptsKept + 1;
+  const attemptsRunning = job.attemptsRunning + 1;
   const latest = isTrialRun(run) || isPart(run.purpose) ? 'latestOtherRun' : 'latestRun';
   const counted = {
-    executionsKept,
-    executionsRunning,
+    attemptsKept,
+    attemptsRunning,
     [latest]: laterStamp(run.runStamp, job[latest]),
   };
-  const drops =
-    hasSurplusExecutions({ name: job.name, executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
+  const drops = hasSurplusAttempts({ name: job.name, attemptsKept, attemptsRunning, retention }) || isTurnToDrop(job);
   const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
-  ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
-  const start = executionStart(job, record, pool, ledger.runs, ledger);
+  ledger.changeProgress(job, { ...counted, attemptsKept: attemptsKept - dropped });
+  const start = attemptStart(job, record, pool, ledger.runs, ledger);
   if (run.plan !== undefined) Object.assign(start, { planKey: run.plan.id });
-  const change = { type: 'executionOpened', start } as const;
+  const change = { type: 'attemptOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
 }
 

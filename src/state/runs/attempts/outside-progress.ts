@@ -1,11 +1,11 @@
 import { type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { count, flag, later, record, type Static, text } from '../../../encoding/shapes.ts';
 
-/** What a node reports about a running execution that runs outside of the nodes, as a Kubernetes Job, or that waits on the node. */
+/** What a node reports about a running attempt that runs outside of the nodes, as a Kubernetes Job, or that waits on the node. */
 export const outsideProgress = record({
   /** Whether the Kubernetes Job was created. If it is missing later, it must not be created again. */
   isCreated: flag,
-  /** Why the execution makes no progress, for example because its pod can't start. Empty if it does. */
+  /** Why the attempt makes no progress, for example because its pod can't start. Empty if it does. */
   waitingFor: text(),
   /** Whether Kubernetes refuses to stop the Job. If it then ends by itself, it doesn't count as stopped. */
   isStopRefused: flag,
@@ -17,7 +17,7 @@ export type OutsideProgress = Static<typeof outsideProgress>;
 
 export const noProgress: OutsideProgress = { isCreated: false, waitingFor: '', isStopRefused: false };
 
-/** A node that takes over an execution may not know yet that its Job was created. */
+/** A node that takes over an attempt may not know yet that its Job was created. */
 export const mergeProgress = (known: OutsideProgress, reported: OutsideProgress): OutsideProgress => ({
   ...reported,
   isCreated: known.isCreated || reported.isCreated,
@@ -31,7 +31,7 @@ export const isSameProgress = (a: OutsideProgress, b: OutsideProgress): boolean 
   a.reserveMs === b.reserveMs;
 
 /**
- * Whether a node has started an execution that runs outside of the nodes before. `certain`: it has reported that it
+ * Whether a node has started an attempt that runs outside of the nodes before. `certain`: it has reported that it
  * created the Kubernetes Job. `possible`: it may have received the start message.
  */
 export type EarlierStart = 'certain' | 'possible';

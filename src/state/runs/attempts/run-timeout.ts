@@ -5,10 +5,10 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { executorKeys } from '../../jobs/executor-keys.ts';
 import { endOfHours } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import type { ExecutionRecord, Run, RunRef } from '../records.ts';
+import type { AttemptRecord, Run, RunRef } from '../records.ts';
 
 interface Attempts {
-  execution(job: JobName, stamp: Stamp, node: NodeName): ExecutionRecord | undefined;
+  execution(job: JobName, stamp: Stamp, node: NodeName): AttemptRecord | undefined;
   get(run: RunRef): Run | undefined;
 }
 
@@ -16,7 +16,7 @@ interface Attempts {
 export function deadlineOf(
   attempts: Attempts,
   { runTimeout }: Pick<JobRecord, 'runTimeout'>,
-  attempt: ExecutionRecord,
+  attempt: AttemptRecord,
 ): number {
   if (runTimeout === null) return Number.POSITIVE_INFINITY;
   if (runTimeout === endOfHours) return attempts.get(attempt)?.closing?.atMs ?? Number.POSITIVE_INFINITY;

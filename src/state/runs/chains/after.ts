@@ -185,7 +185,7 @@ export type ReadValues =
   | { readonly ok: true; readonly values: StringMap }
   | { readonly ok: false; readonly error: string };
 
-/** Parses the file of `name=value` lines in which an execution passes values to the jobs that follow it. */
+/** Parses the file of `name=value` lines in which an attempt passes values to the jobs that follow it. */
 export function readValues(file: Uint8Array): ReadValues {
   if (file.length > runLimits.valuesBytes) {
     return {

@@ -17,12 +17,12 @@ import {
   wholeOf,
   withoutRepair,
 } from '../launch/purposes.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import { because } from '../reasons/reasons.ts';
 import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
 import { findPeriodReason } from '../timing/period.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { recordDecision } from '../verdict/decisions.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, isExpectedToRun, unblock } from './blocked-runs.ts';
@@ -123,7 +123,7 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
   if (outcome === 'unchanged') return [end];
   if (outcome === 'idle') {
     // If the run has repeated one that had failed, the jobs that it has blocked have nothing to do either.
-    const isBlocked = findUnrepeated(ledger.runs.reads, child, purpose)?.state === 'blocked';
+    const isBlocked = findNotDone(ledger.runs.reads, child, purpose)?.state === 'blocked';
     if (isBlocked) unblock(ledger, child.name, purpose);
     // Otherwise, only a job that waits for several parents can use this news.
     return isBlocked || ledger.followers > 0 ? [end] : [];
@@ -260,7 +260,7 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
 export function dropManualResults(
   ledger: Ledger,
   child: JobRecord,
-  { blockedBy = [] }: UnrepeatedRun,
+  { blockedBy = [] }: NotDoneRun,
   run: EndedRun,
 ): void {
   const isReplacement = ({ parent, purpose, endedAtMs }: ParentResult): boolean =>

@@ -1,8 +1,8 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { isBeforeSuccess } from '../not-done/latest-only.ts';
 import type { RunPurpose } from '../records.ts';
-import { isBeforeSuccess } from '../unrepeated/latest-only.ts';
 import { awaitsAll, childrenOf, parentsOf } from './after.ts';
 import { OpenCycles } from './open-cycles.ts';
 import { awaitRepetition, reopenCycle } from './repeated-results.ts';

@@ -14,6 +14,7 @@ import { enterRun, settleRun } from '../entrance/enter-run.ts';
 import { refusalOf } from '../launch/check-run.ts';
 import { noRetry } from '../launch/launch-rules.ts';
 import { isPart, isSameWork, purposeOf, repairing, repeating, wholeOf } from '../launch/purposes.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import { because } from '../reasons/reasons.ts';
 import {
   keyOfRunsSince,
@@ -25,7 +26,6 @@ import {
   type WorkRef,
 } from '../records.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { childrenOf } from './after.ts';
 import { followsParentNodes, nodesOfMarkedStep } from './parent-nodes.ts';
@@ -61,7 +61,7 @@ export function markDoneError(reads: Reads, job: JobRecord, work: WorkRef, value
   const isRunning = (run: Run): boolean =>
     run.result === null && attemptsOf(reads, run).some(({ state }) => state.result === 'running');
   if (runs.some(isRunning)) return `${name} is running for this cycle: wait for it, or stop it`;
-  const listed = findUnrepeated(reads, job, work);
+  const listed = findNotDone(reads, job, work);
   const parents = listed?.blockedBy?.map((parent) => parent.job) ?? [];
   if (parents.length > 0) return `${name} waits for ${parents.join(' and ')}: rerun that first, or mark it as done`;
   const last = runs.at(-1);
@@ -91,7 +91,7 @@ export function applyMarkDone(ledger: Ledger, command: Static<typeof markDoneFie
   const error = markDoneError(ledger.reads, job, work, values);
   if (error !== null) return refused('step_conflict', error);
   dropWaitingAttempts(ledger, name, work, nowNs, out);
-  const listed = findUnrepeated(ledger.runs.reads, ledger.job(name) ?? job, work);
+  const listed = findNotDone(ledger.runs.reads, ledger.job(name) ?? job, work);
   const { requester: who } = ledger;
   const run = {
     job: name,

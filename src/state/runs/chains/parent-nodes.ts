@@ -5,12 +5,12 @@ import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
+import type { CopiedPart, ResultCopy } from '../not-done/records.ts';
+import { findUndonePlan, isPlannedWork } from '../not-done/undone-plans.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { keyOfRun, type Run, type RunParent, startedRuns, type WorkRef } from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
-import type { CopiedPart, ResultCopy } from '../unrepeated/records.ts';
-import { findUndonePlan, isPlannedWork } from '../unrepeated/undone-plans.ts';
 import { awaitsAll, parentsOf } from './after.ts';
 
 /* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */

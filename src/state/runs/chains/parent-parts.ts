@@ -11,10 +11,10 @@ import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
 import { isPart, isSameWork, partOf, purposeOf, repairing, sourceOf, wholeOf } from '../launch/purposes.ts';
+import { findNotDone, notDoneRuns, shortLists } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import type { EndedRun, Run, RunParent } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUnrepeated, shortLists, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { childrenOf, parentsOf } from './after.ts';
 import type { ChildStart } from './apply-after.ts';
 import { copiesOf, findParentNodes, findParentRun, followsParentNodes, nodesOfRun, runsFor } from './parent-nodes.ts';
@@ -26,7 +26,7 @@ import { copiesOf, findParentNodes, findParentRun, followsParentNodes, nodesOfRu
 
 const JUST_ENDED_MS = 5_000;
 
-type ChildWork = Pick<UnrepeatedRun, 'purpose'> & { readonly follows?: readonly RunParent[] | undefined };
+type ChildWork = Pick<NotDoneRun, 'purpose'> & { readonly follows?: readonly RunParent[] | undefined };
 
 /** Returns the work of the parent that decides where this work of a child runs. */
 function parentWorkOf(ledger: Ledger, child: JobRecord, { purpose, follows = [] }: ChildWork) {
@@ -41,11 +41,11 @@ function parentWorkOf(ledger: Ledger, child: JobRecord, { purpose, follows = [] 
 }
 
 /** Returns the record of the parts that the parent still owes, although its children have started. */
-export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork): UnrepeatedRun | undefined {
+export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork): NotDoneRun | undefined {
   if (!followsParentNodes(child)) return undefined;
   const found = parentWorkOf(ledger, child, of);
   const parent = found && ledger.job(found.job);
-  const listed = found && parent && findUnrepeated(ledger.runs.reads, parent, found.work);
+  const listed = found && parent && findNotDone(ledger.runs.reads, parent, found.work);
   return listed?.wasDone === true ? listed : undefined;
 }
 
@@ -65,14 +65,16 @@ export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const work = isDivided ? purposeOf(parentRun) : null;
   if (parentRun === undefined || work === null) return { nodes, absent: [] };
   // Other runs may have done further parts, also while the child was waiting.
-  const attempts = runsFor(ledger.reads, { name: parentRun.job }, work).flatMap((one) => ledger.runs.executionsOf(one));
+  const attempts = runsFor(ledger.reads, { name: parentRun.job }, work).flatMap((one) =>
+    ledger.runs.attemptsOfRun(one),
+  );
   const all = new Set([...nodes, ...attempts.filter(hasSucceeded).map(({ node }) => node)]);
   const owed = findParentParts(ledger, child, { purpose, follows: startedBy?.parents })?.nodes ?? [];
   return { nodes: [...all].sort(), absent: owed.filter((node) => !all.has(node)), deadNodes: parentRun.deadNodes };
 }
 
 /** Marks listed work as blocked if its parent still owes all of its parts. */
-export function withParentParts(ledger: Ledger, listed: UnrepeatedRun): UnrepeatedRun {
+export function withParentParts(ledger: Ledger, listed: NotDoneRun): NotDoneRun {
   const child = ledger.job(listed.job);
   const parent = child && findParentParts(ledger, child, listed);
   if (parent === undefined || !listed.nodes?.every((node) => parent.nodes?.includes(node))) return listed;
@@ -84,11 +86,11 @@ export function passOnParts(
   ledger: Ledger,
   parent: JobRecord,
   run: EndedRun,
-  listed: UnrepeatedRun,
+  listed: NotDoneRun,
   nowMs: WallMs,
   out: Change[],
 ): readonly ChildStart[] {
-  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  const successes = ledger.runs.attemptsOfRun(run).filter(hasSucceeded);
   const isDone = (node: NodeName): boolean =>
     listed.nodes?.includes(node) === true && successes.some((one) => one.node === node);
   const starts: ChildStart[] = [];
@@ -105,10 +107,8 @@ export function passOnParts(
       )
         admitNodes(ledger, child, open, open.absentNodes?.filter(isDone) ?? [], wallNsOf(nowMs), out);
     const isJoin = parentsOf(child).length > 1;
-    const same = findUnrepeated(ledger.runs.reads, child, listed.purpose);
-    const others = isJoin
-      ? unrepeatedRuns(ledger.runs.reads, child.name, shortLists(ledger.runs.reads, child.name))
-      : [];
+    const same = findNotDone(ledger.runs.reads, child, listed.purpose);
+    const others = isJoin ? notDoneRuns(ledger.runs.reads, child.name, shortLists(ledger.runs.reads, child.name)) : [];
     const own = isJoin ? others.concat(same ?? []).find(followsThis) : same;
     const nodes = own?.nodes?.filter(isDone) ?? [];
     if (own === undefined || nodes.length === 0) continue;
@@ -158,7 +158,7 @@ export function findImpliedNode(
   for (const { job, runStamp } of parents) {
     const parent = ledger.job(currentName(ledger.reads, job));
     if (parent === undefined || !isCommandForAnyNode(parent, untagged)) continue;
-    const success = ledger.runs.executionsOf({ job: parent.name, runStamp }).findLast(hasSucceeded);
+    const success = ledger.runs.attemptsOfRun({ job: parent.name, runStamp }).findLast(hasSucceeded);
     if (success === undefined) continue;
     const known = ledger.reads.get('expectedNodes', success.node);
     // The leader records a new node up to a second after it has joined. One that has just reported a result hasn't left.

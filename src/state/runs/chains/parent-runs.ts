@@ -1,11 +1,11 @@
 import type { StringMap } from '../../../common/string-map.ts';
-import { executionId, idOfStamp, type JobName, type NodeName } from '../../../common/units.ts';
+import { attemptIdOf, idOfStamp, type JobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
+import type { ResultCopy } from '../not-done/records.ts';
+import { type AttemptRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
-import type { ResultCopy } from '../unrepeated/records.ts';
 import { extractLastLines } from './after.ts';
 import { copiedParts, copiesOf, followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
 import type { ParentRun } from './records.ts';
@@ -24,7 +24,7 @@ export const limits = {
 
 interface Reads extends Pick<TableReader, 'get' | 'scan' | 'single'> {
   job(name: JobName): JobRecord | undefined;
-  outputPart(attempt: ExecutionRecord, from: number): Uint8Array;
+  outputPart(attempt: AttemptRecord, from: number): Uint8Array;
 }
 
 /** If retention has deleted the run of a parent, returns the copy that the child's step or its listed work has kept. */
@@ -59,7 +59,7 @@ interface KnownRun {
   /** Changes whenever a late result or retention changes the attempts of the run. */
   readonly version: string;
   whole?: ParentRun;
-  byNode?: ReadonlyMap<NodeName, ExecutionRecord>;
+  byNode?: ReadonlyMap<NodeName, AttemptRecord>;
 }
 
 /**
@@ -153,14 +153,14 @@ export class ParentRuns {
   }
 
   /** If a rerun has repaired some nodes, the child also starts on the others, where other runs have done the work. */
-  #attemptsByNode(run: Run): ReadonlyMap<NodeName, ExecutionRecord> {
-    const lastOf = (one: Run): readonly ExecutionRecord[] => lastAttempts(attemptsOf(this.#reads, one));
+  #attemptsByNode(run: Run): ReadonlyMap<NodeName, AttemptRecord> {
+    const lastOf = (one: Run): readonly AttemptRecord[] => lastAttempts(attemptsOf(this.#reads, one));
     const others = otherRunsOfWork(this.#reads, run).flatMap(lastOf).filter(hasSucceeded);
     return new Map([...others, ...lastOf(run)].map((attempt) => [attempt.node, attempt]));
   }
 
-  #describe({ job, runStamp, status }: RunParent, attempts: readonly ExecutionRecord[]): ParentRun {
-    const ids = attempts.map(({ stamp, node }) => executionId(stamp, node));
+  #describe({ job, runStamp, status }: RunParent, attempts: readonly AttemptRecord[]): ParentRun {
+    const ids = attempts.map(({ stamp, node }) => attemptIdOf(stamp, node));
     const isTooLong = Buffer.byteLength(ids.join(' ')) > limits.parentIdBytes;
     const shown = attempts.find((one) => !hasSucceeded(one)) ?? attempts.at(-1);
     return {
@@ -172,7 +172,7 @@ export class ParentRuns {
     };
   }
 
-  #endOfOutput(attempt: ExecutionRecord): Uint8Array {
+  #endOfOutput(attempt: AttemptRecord): Uint8Array {
     return this.#reads.outputPart(attempt, Math.max(0, attempt.outputBytes - limits.parentOutputBytes));
   }
 }

@@ -4,12 +4,12 @@ import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
+import { addNotDone, takeNotDone } from '../not-done/not-done-ledger.ts';
+import { findNotDone, notDoneRuns } from '../not-done/not-done-reads.ts';
+import { notDoneOf } from '../not-done/record-of-run.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, RunParent, RunPurpose, WorkRef } from '../records.ts';
-import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { addUnrepeated, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { childrenOf, parentsOf } from './after.ts';
 import { followsParentNodes } from './parent-nodes.ts';
 
@@ -30,10 +30,10 @@ export function findLackingParts(
   if (follows === undefined || work === undefined) return undefined;
   const lacks = follows.flatMap((ref) => {
     const parent = ledger.job(ref.job);
-    if (parent?.unrepeated == null) return [];
+    if (parent?.notDone == null) return [];
     const run = ledger.runs.get(ref);
     const { forMs, id } = (run && purposeOf(run)) ?? work;
-    const nodes = nodesLackedAfter(ledger, job, findUnrepeated(ledger.runs.reads, parent, { forMs, id }));
+    const nodes = nodesLackedAfter(ledger, job, findNotDone(ledger.runs.reads, parent, { forMs, id }));
     return nodes === undefined ? [] : { jobId: ledger.idOf(parent.name), work: { forMs, id }, nodes };
   });
   return lacks.length > 0 ? lacks : undefined;
@@ -42,7 +42,7 @@ export function findLackingParts(
 function nodesLackedAfter(
   ledger: Ledger,
   step: JobRecord,
-  parent: UnrepeatedRun | undefined,
+  parent: NotDoneRun | undefined,
 ): readonly NodeName[] | undefined {
   // What a partly done parent has passed on is incomplete too.
   if (parent?.lacks !== undefined) return isUpgradingFrom013(ledger) ? undefined : nodesOf(parent.lacks);
@@ -59,7 +59,7 @@ const nodesOf = (lacks: NonNullable<Run['lacks']>): readonly NodeName[] => [
  */
 export function listPartlyDone(
   ledger: Ledger,
-  { run: ended, purpose, listed }: { run: Run; purpose: RunPurpose; listed: UnrepeatedRun | undefined },
+  { run: ended, purpose, listed }: { run: Run; purpose: RunPurpose; listed: NotDoneRun | undefined },
   nowMs: WallMs,
 ): void {
   if (ended.absentNodes !== undefined || ended.startedBy?.how === 'done') return;
@@ -70,11 +70,11 @@ export function listPartlyDone(
   const { lacks } = run;
   const nodes = nodesOf(lacks);
   const reason = because('parts_missing', nodes.length, nodes[0] ?? '');
-  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), state: 'partially_failed', reason, lacks });
+  addNotDone(ledger, { ...notDoneOf(run, purpose, nowMs), state: 'partially_failed', reason, lacks });
 }
 
 /** Returns the run of a step that is listed for some of its own nodes, if the others have run without parts of a parent. */
-function runWithLacks(ledger: Ledger, listed: UnrepeatedRun | undefined): Run | undefined {
+function runWithLacks(ledger: Ledger, listed: NotDoneRun | undefined): Run | undefined {
   if (listed?.runStamp === undefined || listed.nodes === undefined) return undefined;
   const run = ledger.runs.get({ job: listed.job, runStamp: listed.runStamp });
   return run?.lacks !== undefined && run.succeeded > 0 ? run : undefined;
@@ -84,23 +84,23 @@ function runWithLacks(ledger: Ledger, listed: UnrepeatedRun | undefined): Run | 
 export function findOwedParts(
   reads: Reads,
   job: JobRecord,
-  { lacks = [] }: Pick<UnrepeatedRun, 'lacks'>,
-): readonly UnrepeatedRun[] {
+  { lacks = [] }: Pick<NotDoneRun, 'lacks'>,
+): readonly NotDoneRun[] {
   return lacks.flatMap(({ jobId, work }) => {
     const name = parentsOf(job).find((parent) => reads.get('jobIds', parent) === jobId);
     const parent = name === undefined ? undefined : reads.job(jobName(name));
-    return (parent && findUnrepeated(reads, parent, work)) ?? [];
+    return (parent && findNotDone(reads, parent, work)) ?? [];
   });
 }
 
 /** Returns the listed steps that have run without some parts of this work. */
-export function findPartlyDoneSteps(reads: Reads, parent: JobRecord, work: WorkRef): readonly UnrepeatedRun[] {
+export function findPartlyDoneSteps(reads: Reads, parent: JobRecord, work: WorkRef): readonly NotDoneRun[] {
   const isThis = isLackOf(reads, parent, work);
   return childrenOf(reads, parent).flatMap((child) => {
-    if (child.unrepeated === null) return [];
-    const same = findUnrepeated(reads, child, work);
+    if (child.notDone === null) return [];
+    const same = findNotDone(reads, child, work);
     // A step with several parents can be for another time than each of them.
-    const others = parentsOf(child).length > 1 ? unrepeatedRuns(reads, child.name, 'limited') : [];
+    const others = parentsOf(child).length > 1 ? notDoneRuns(reads, child.name, 'limited') : [];
     const candidates = others.filter(({ purpose }) => !isSameWork(purpose, work)).concat(same ?? []);
     return candidates.filter(({ lacks }) => lacks?.some(isThis));
   });
@@ -120,22 +120,22 @@ export function partsEnded(ledger: Ledger, parent: JobRecord, work: WorkRef, how
   if (parent.dependentJobs === null) return;
   const isThis = isLackOf(ledger.reads, parent, work);
   for (const child of childrenOf(ledger, parent)) {
-    const ended = how === 'settled' ? runWithLacks(ledger, findUnrepeated(ledger.reads, child, work)) : undefined;
+    const ended = how === 'settled' ? runWithLacks(ledger, findNotDone(ledger.reads, child, work)) : undefined;
     for (const { lacks: before = [], ...run } of [...ledger.runs.openRunsOf(child)].concat(ended ?? [])) {
       const lacks = before.filter((lack) => !isThis(lack));
-      if (lacks.length === before.length || (how === 'done' && ledger.runs.executionsOf(run).length > 0)) continue;
+      if (lacks.length === before.length || (how === 'done' && ledger.runs.attemptsOfRun(run).length > 0)) continue;
       ledger.runs.put(lacks.length === 0 ? run : { ...run, lacks });
     }
   }
   for (const step of how === 'settled' ? findPartlyDoneSteps(ledger.reads, parent, work) : []) {
     const lacks = step.lacks?.filter((lack) => !isThis(lack)) ?? [];
-    if (lacks.length > 0) addUnrepeated(ledger, { ...step, lacks });
+    if (lacks.length > 0) addNotDone(ledger, { ...step, lacks });
     else endLack(ledger, step);
   }
 }
 
-function endLack(ledger: Ledger, { job: name, purpose }: UnrepeatedRun): void {
-  takeUnrepeated(ledger, name, purpose);
+function endLack(ledger: Ledger, { job: name, purpose }: NotDoneRun): void {
+  takeNotDone(ledger, name, purpose);
   const job = ledger.job(name);
   if (job !== undefined) partsEnded(ledger, job, purpose, 'settled');
 }

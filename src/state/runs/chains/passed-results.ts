@@ -4,11 +4,11 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { isPart } from '../launch/purposes.ts';
+import type { CopiedPart, NotDoneRun, ResultCopy } from '../not-done/records.ts';
+import { findUndonePlan, isPlannedWork, replaceUndonePlan } from '../not-done/undone-plans.ts';
 import type { Run, RunParent } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
-import type { CopiedPart, ResultCopy, UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUndonePlan, isPlannedWork, replaceUndonePlan } from '../unrepeated/undone-plans.ts';
 import { childrenOf } from './after.ts';
 import {
   copiedParts,
@@ -43,7 +43,7 @@ const withEarlierValues = (passed: ParentRun, earlier: readonly StringMap[]): Pa
   earlier.length === 0 ? passed : { ...passed, earlier: earlier.map(sortedMap) };
 
 /** Adds what a rerun of planned work needs from the runs of the parents, so that retention can delete these. */
-export function withPassedResults(ledger: Ledger, { passed: given, ...listed }: UnrepeatedRun): UnrepeatedRun {
+export function withPassedResults(ledger: Ledger, { passed: given, ...listed }: NotDoneRun): NotDoneRun {
   const { job, purpose, state, follows } = listed;
   if (follows === undefined || !isPlannedWork(purpose)) return listed;
   const needsNodes = followsParentNodes(ledger.job(job));

@@ -71,7 +71,7 @@ export const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? r
 export const parentRun = record({
   job: text(),
   status: oneOf(...endedStatuses),
-  /** ID of the run's last execution on each node. */
+  /** ID of the run's last attempt on each node. */
   executions: listOf(text()),
   /** The last lines of the run's output. */
   output: text(),

@@ -2,7 +2,7 @@ import { type JobName, jobName, type Stamp, type WallMs, type WallNs } from '../
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { localDay, type Zone } from '../../schedules/local-time.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import type { AttemptRecord, Run } from '../records.ts';
 import {
   addLines,
   countIn,
@@ -57,7 +57,7 @@ export class DayLedger {
     );
   }
 
-  addAttempt(attempt: ExecutionRecord): void {
+  addAttempt(attempt: AttemptRecord): void {
     const line = lineOfAttempt(this.#zoneOf(attempt.job), attempt);
     if (line !== null && attempt.runStamp !== this.#ignoredRun) this.add(attempt.job, [line]);
   }

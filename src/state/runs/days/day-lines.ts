@@ -3,7 +3,7 @@ import { fromLocal, localDay, type Zone } from '../../schedules/local-time.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { addRun, replacesResult } from '../history/outcome-ranges.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import type { AttemptRecord, Run } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { type DayLine, type DayOutcome, dayOutcomes } from './records.ts';
 
@@ -40,7 +40,7 @@ export function addLines(a: DayLine, b: DayLine): DayLine {
 }
 
 /** Returns the duration of an attempt as a line. Null if it is unknown, or says nothing about the job. */
-export function lineOfAttempt(zone: Zone, attempt: ExecutionRecord): DayLine | null {
+export function lineOfAttempt(zone: Zone, attempt: AttemptRecord): DayLine | null {
   const { state, scheduledAtMs, startedAtNs, finishedAtNs } = attempt;
   if (state.result === 'running' || state.result === 'lost' || isTrialRun(attempt)) return null;
   const longestMs = Math.max(0, Number((finishedAtNs - startedAtNs) / 1_000_000n));

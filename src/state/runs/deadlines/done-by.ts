@@ -3,8 +3,8 @@ import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { awaitsAll, lineOf } from '../chains/after.ts';
 import { currentGapMs, forDueTime } from '../launch/purposes.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import { type Period, timesIn } from '../report/due-times.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import {
   createdMsOf,
   dueFatesOf,
@@ -35,7 +35,7 @@ export function findMissedDueTime(reads: FateReads, job: JobRecord, given: Perio
   const { forMs, atMs } = job.lastDone ?? { forMs: 0, atMs: 0 };
   const hasDoneSome = forMs >= given.fromMs;
   const listed =
-    hasDoneSome && forMs < given.toMs ? findUnrepeated(reads.state, job, forDueTime(wallMs(forMs))) : undefined;
+    hasDoneSome && forMs < given.toMs ? findNotDone(reads.state, job, forDueTime(wallMs(forMs))) : undefined;
   // People have already been told of a node that has been away for long.
   const lacksNodes = listed?.nodes !== undefined && listed.reason?.code !== 'nodes_long_away';
   if (lacksNodes) return wallMs(forMs);

@@ -9,13 +9,13 @@ import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type DueRange, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
+import { notDoneRuns } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import { isExcuse } from '../reasons/reason-rows.ts';
 import { keyOfRun, keyOfRunsSince, type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { findPeriodReason, periodOf } from '../timing/period.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 /*
  * What the recorded fates of a job say about its due times. Only the next due time is computed, so an edit of the schedule
@@ -45,7 +45,7 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
   const open = job.openRuns === 0 ? [] : state.openRuns(job.name).filter(({ cause }) => cause === 'schedule');
   const awaitedPings = job.heartbeat === null ? [] : (state.get('pings', job.name)?.waiting ?? []);
   // A failed repetition takes the place of a due time's result in the history.
-  const listed = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name, 'due_time').filter(isFailedDueTime);
+  const listed = job.notDone === null ? [] : notDoneRuns(state, job.name, 'due_time').filter(isFailedDueTime);
   const unfinished = [
     ...open.map(({ scheduledAtMs }) => scheduledAtMs),
     ...awaitedPings.map(({ dueMs }) => dueMs),
@@ -59,7 +59,7 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
   };
 }
 
-const isFailedDueTime = ({ purpose, state }: UnrepeatedRun): boolean =>
+const isFailedDueTime = ({ purpose, state }: NotDoneRun): boolean =>
   sourceOf(purpose) === 'due_time' && isFailedResult(state === 'blocked' ? null : state);
 
 /** After a dismissal, only the run itself shows that a failed repetition was for a due time. */

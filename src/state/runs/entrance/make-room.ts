@@ -1,6 +1,6 @@
 import type { Stamp, WallNs } from '../../../common/units.ts';
 import { wallMsOf } from '../../../common/units.ts';
-import { stopExecution } from '../../jobs/apply-job.ts';
+import { requestStop } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
@@ -48,11 +48,11 @@ function* endIdleRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change
   }
 }
 
-/** Stops all running executions of a job, and drops its waiting attempts, unless they are held or wait for their turn. */
+/** Stops all running attempts of a job, and drops its waiting attempts, unless they are held or wait for their turn. */
 function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
-  const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
-  for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
-    if (record.state.result === 'running') stopExecution(ledger, record, 'replaced', out);
+  const attempts = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.attemptsOfRun(run));
+  for (const record of attempts.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
+    if (record.state.result === 'running') requestStop(ledger, record, 'replaced', out);
   }
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(job.name, (work) => waiting.push(work) > 0);

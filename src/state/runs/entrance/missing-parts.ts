@@ -4,8 +4,8 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { nodesUnderWay } from '../absences/absent-parts.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { findParentParts } from '../chains/parent-parts.ts';
-import { needsEachNode } from '../unrepeated/each-node.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { needsEachNode } from '../not-done/each-node.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import type { NewRun } from './requests.ts';
 
 /**
@@ -19,7 +19,7 @@ export function nodesToRepeat(
 ): readonly NodeName[] | undefined {
   const isBound = followsParentNodes(job) || needsEachNode(ledger, job);
   if (purpose === undefined || input?.node !== undefined || !isBound) return undefined;
-  const listed = findUnrepeated(ledger.runs.reads, job, purpose);
+  const listed = findNotDone(ledger.runs.reads, job, purpose);
   if (listed?.nodes === undefined || listed.nodes.length === 0) return undefined;
   const underWay = nodesUnderWay(ledger, job, purpose);
   const excluded = new Set([...underWay, ...(findParentParts(ledger, job, listed)?.nodes ?? [])]);

@@ -7,7 +7,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
 import { noteDeadNodes, openParts } from '../absences/absent-parts.ts';
-import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
+import { type Opening, openAttempt, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
 import { parentBegan } from '../chains/apply-after.ts';
 import { findImpliedNode } from '../chains/parent-parts.ts';
 import { findLackingParts } from '../chains/partly-done-steps.ts';
@@ -180,7 +180,7 @@ function openElsewhere(
   openOnNodes(ledger, job, run, runStamp, elsewhere, changes);
   for (const change of changes) {
     if (change.type === 'launchBegan') out.push({ ...change, isPinged: true });
-    else if (change.type !== 'executionOpened' || origin.type === 'ping') out.push(change);
+    else if (change.type !== 'attemptOpened' || origin.type === 'ping') out.push(change);
   }
 }
 
@@ -189,7 +189,7 @@ function openDone(ledger: Ledger, job: JobRecord, run: NewRun, runStamp: Stamp, 
   const { cause, scheduledAtMs, nowNs } = run;
   storeRun(ledger, job, run, runStamp, 1, out);
   const opening = { stamp: runStamp, runStamp, job: job.name, attempt: 1, scheduledAtMs, cause };
-  openExecution(ledger, opening, { node: noNode, epoch: epoch(0) }, nowNs, []);
+  openAttempt(ledger, opening, { node: noNode, epoch: epoch(0) }, nowNs, []);
 }
 
 export function openWithoutNode(

@@ -16,6 +16,8 @@ import { findOwedParts } from '../chains/partly-done-steps.ts';
 import { checkRequestedRun, checkRun, triesDisabledJob } from '../launch/check-run.ts';
 import { hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
+import { findOutdatedReason, mayBeChosen } from '../not-done/latest-only.ts';
+import { findNotDone, isOutstanding } from '../not-done/not-done-reads.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, Turn, UnplacedWork } from '../records.ts';
@@ -24,8 +26,6 @@ import { originsWith, timeRules } from '../timing/origins.ts';
 import { findPeriodReason, hasExpired } from '../timing/period.ts';
 import { hasManualRunInLine } from '../turns/join-line.ts';
 import { candidateOf, Line } from '../turns/line.ts';
-import { findOutdatedReason, mayBeChosen } from '../unrepeated/latest-only.ts';
-import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
 import { completeInput, currentInput } from './given-params.ts';
@@ -331,9 +331,7 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   if (origin.type === 'rerun' && origin.kind === 'rerun' && nodesToRepeat(ledger, job, run)?.length === 0)
     return meanwhile;
   const partlyDone =
-    origin.type === 'rerun' && purpose.isBackfill !== true
-      ? findUnrepeated(ledger.runs.reads, job, purpose)
-      : undefined;
+    origin.type === 'rerun' && purpose.isBackfill !== true ? findNotDone(ledger.runs.reads, job, purpose) : undefined;
   const owing = findOwedParts(ledger.reads, job, partlyDone ?? {});
   if (owing.length > 0) return stoppedBy(because('blocked', ...owing.map((parent) => parent.job)));
   // The sender may have delivered it again since the rerun was planned.

@@ -2,15 +2,15 @@ import { assert, assertNever } from '../../../common/assert.ts';
 import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { recordAbsence, recordNotRepeated, recordUnstartedPlan, skippedAt, withDebt } from '../absences/absences.ts';
+import { recordAbsence, recordNotDone, recordUnstartedPlan, skippedAt, withDebt } from '../absences/absences.ts';
 import { isPart, withoutRepair } from '../launch/purposes.ts';
+import { notDoneOf } from '../not-done/record-of-run.ts';
 import { planTurnedAway } from '../planned/plan-events.ts';
 import { type PlannedRecord, workOfPlan } from '../planned/planned-record.ts';
 import { isNotDone, owed, reasonRows } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { concludeAbsence, concludeMissed } from '../results/conclude-run.ts';
 import { isTrialRun } from '../runs.ts';
-import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
 import { recordOmission } from '../verdict/decisions.ts';
 import type { Fate, NewRun, RunOrigin, StartRequest } from './requests.ts';
 
@@ -34,14 +34,14 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
       return turnAwayDueTimes(ledger, run, origin, reason, out);
     case 'end_of_pause': {
       const fate = conclude(ledger, run, reason, out);
-      recordNotRepeated(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
+      recordNotDone(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
       return fate;
     }
     case 'plan':
       return turnAwayPlan(ledger, origin.planned, reason, wallMsOf(run.nowNs), out);
     case 'rerun':
       // Users find the reason in the steps of a rerun. For a backfill, they look at the job.
-      if (origin.kind !== 'rerun') recordNotRepeated(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
+      if (origin.kind !== 'rerun') recordNotDone(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
       return { type: 'refused', reason };
     case 'manual':
       // Dkron's response to a job that is saved and run at once doesn't say that the run has found no node.
@@ -104,7 +104,7 @@ export function turnAwayPlan(
   recordUnstartedPlan(ledger, ended, given, out);
   const reason = owed({ ...given, request: 'plan' });
   if (isTrialRun(planned)) return { type: 'skipped', reason };
-  const work = unrepeatedOf(ended, workOfPlan(planned), nowMs);
+  const work = notDoneOf(ended, workOfPlan(planned), nowMs);
   concludeAbsence(ledger, { ...work, reason }, out);
   return { type: 'not_done', reason };
 }

@@ -5,12 +5,12 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import { isLeftByPause, isPause } from '../reasons/reasons.ts';
-import type { ExecutionRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
 import { hadNothingToDo, isFailedResult } from '../results/run-results.ts';
 import type { StoredRun } from '../runs.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
 import { describeSkip } from './reason-texts.ts';
 import { endWords } from './repetition.ts';
@@ -22,7 +22,7 @@ export interface LastRun {
   readonly result: RunResult | null;
   /** When the run ended, or started if it hadn't ended. Null if no run is stored. */
   readonly atMs: WallMs | null;
-  readonly run: ExecutionRecord | null;
+  readonly run: AttemptRecord | null;
   readonly hadNothingToDo?: boolean;
   /** The retry of a failed attempt that is still to come. */
   readonly retry: UnplacedWork | null;
@@ -156,15 +156,15 @@ export const findParentDelay = (reads: DelayReads, job: Follower, period: DelayP
 /** Returns what has happened to the job at which the chain of a blocked run stopped. Empty if that is no longer listed. */
 export function describeBlockage(
   state: Pick<StateReads, 'get' | 'scan' | 'job'>,
-  blocked: UnrepeatedRun,
+  blocked: NotDoneRun,
   times: LocalTimes,
   nowMs: WallMs,
 ): string {
-  let run: UnrepeatedRun | undefined = blocked;
+  let run: NotDoneRun | undefined = blocked;
   for (let left = MAX_CHAIN; run?.state === 'blocked' && left > 0; left -= 1) {
-    const [first]: NonNullable<UnrepeatedRun['blockedBy']> = run.blockedBy ?? [];
+    const [first]: NonNullable<NotDoneRun['blockedBy']> = run.blockedBy ?? [];
     const parent: JobRecord | undefined = first && state.job(currentName(state, first.job));
-    run = first && parent && findUnrepeated(state, parent, first.work);
+    run = first && parent && findNotDone(state, parent, first.work);
   }
   if (run === undefined || run.state === 'blocked') return '';
   if (run.reason?.code === 'stopped_unfinished' || run.reason?.code === 'run_stopped')

@@ -1,8 +1,8 @@
-import { executionId, type WallMs } from '../../../common/units.ts';
+import { attemptIdOf, type WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import type { ExecutionRecord, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, UnplacedWork } from '../records.ts';
 
-/** A retry of a failed execution that is still to come. */
+/** A retry of a failed attempt that is still to come. */
 export interface NextAttempt {
   readonly attempt: number;
   /** Number of attempts that the job allows. */
@@ -20,11 +20,11 @@ export function nextAttemptOf(
   return { attempt, attempts: Math.max(attempt, (job?.retries ?? 0) + 1), atMs: dueAtMs };
 }
 
-/** Whether this work is the next attempt of the execution. */
-export const isNextAttempt = ({ repeats }: UnplacedWork, { stamp, node }: ExecutionRecord): boolean =>
-  repeats === executionId(stamp, node);
+/** Whether this work is the next attempt of the attempt. */
+export const isNextAttempt = ({ repeats }: UnplacedWork, { stamp, node }: AttemptRecord): boolean =>
+  repeats === attemptIdOf(stamp, node);
 
-/** Describes a failed execution with a retry that is still to come: `failed; attempt 2 of 3 starts at 14:16`. */
+/** Describes a failed attempt with a retry that is still to come: `failed; attempt 2 of 3 starts at 14:16`. */
 export const describeNextAttempt = (
   { attempt, attempts, atMs }: NextAttempt,
   timeOf: (atMs: WallMs) => string,

@@ -1,6 +1,6 @@
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   type JobName,
   type Stamp,
   stampOfText,
@@ -12,9 +12,10 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { correctedState } from '../attempts/attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
+import { noteSuccessOfDeleted } from '../not-done/deleted-work.ts';
 import { planEnded } from '../planned/plan-events.ts';
 import { because } from '../reasons/reasons.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import type { AttemptRecord, Run } from '../records.ts';
 import {
   countLateSuccess,
   countNode,
@@ -24,7 +25,6 @@ import {
   withResult,
   withStop,
 } from '../results/run-results.ts';
-import { noteSuccessOfDeleted } from '../unrepeated/deleted-work.ts';
 import { keepAttempt, keepRun } from './runs-for-undo.ts';
 
 /** Ends a run whose job was deleted before the run had ended on all its nodes. */
@@ -40,24 +40,24 @@ export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
   ledger.runs.put(run);
 }
 
-/** Deletes an execution whose job was deleted before it could start. */
-export function forgetExecution(ledger: Ledger, record: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
+/** Deletes an attempt whose job was deleted before it could start. */
+export function forgetAttempt(ledger: Ledger, record: AttemptRecord, nowNs: WallNs, out: Change[]): void {
   const { job, stamp, node } = record;
-  ledger.runs.deleteExecution(record);
+  ledger.runs.deleteAttempt(record);
   const run = ledger.runs.open(record);
   if (run !== undefined && run.pending > 1) ledger.runs.put({ ...run, pending: run.pending - 1 });
   else if (run !== undefined) endWithJob(ledger, run, nowNs);
   ledger.runs.forgetDeletedAttempts(job);
-  out.push({ type: 'executionDropped', id: executionId(stamp, node), job });
+  out.push({ type: 'attemptDropped', id: attemptIdOf(stamp, node), job });
 }
 
 /**
- * Records the end of an execution whose job was deleted while it was running. The history gets the result of the run, so
+ * Records the end of an attempt whose job was deleted while it was running. The history gets the result of the run, so
  * that users can still find out how it ended.
  */
 export function finishDeleted(
   ledger: Ledger,
-  execution: ExecutionRecord,
+  execution: AttemptRecord,
   output: Uint8Array,
   nowNs: WallNs,
   out: Change[],
@@ -65,7 +65,7 @@ export function finishDeleted(
   const { job, stamp, node } = execution;
   const { runs } = ledger;
   const running = runs.execution(job, stamp, node);
-  if (running !== undefined) runs.deleteExecution(running);
+  if (running !== undefined) runs.deleteAttempt(running);
   keepAttempt(ledger, execution, output);
   const open = runs.open(execution);
   const counted = open === undefined ? undefined : countNode(open, execution);
@@ -80,7 +80,7 @@ export function finishDeleted(
   if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
   ledger.runs.forgetDeletedAttempts(job);
   const result = run !== undefined && isRunResult(run.result) ? run.result : null;
-  out.push({ type: 'executionDropped', id: executionId(stamp, node), job, end: { execution, output, result } });
+  out.push({ type: 'attemptDropped', id: attemptIdOf(stamp, node), job, end: { execution, output, result } });
 }
 
 const RETENTION_NS = BigInt(runLimits.outcomeDays * 86_400) * 1_000_000_000n;
@@ -90,13 +90,13 @@ const LOST_RUNS = '\0lost\0';
 const lostRunKey = (runStamp: Stamp): string => `${LOST_RUNS}${runStamp}`;
 
 /** The record of a run can only contain attempts with its stamp, so lost ones are in the table `attempts`. */
-export const lostAttemptKey = (id: ExecutionId): string => `${LOST_RUNS}${id}`;
+export const lostAttemptKey = (id: AttemptId): string => `${LOST_RUNS}${id}`;
 
 /** Called before the last attempts of a run are deleted with their job. If some were lost, the run is kept for a week. */
 export function keepLost(
   ledger: Pick<Ledger, 'overlay' | 'lastStampNs'>,
   { more: _, ...run }: Run,
-  last: readonly ExecutionRecord[],
+  last: readonly AttemptRecord[],
 ): void {
   const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
   const since = ledger.lastStampNs - RETENTION_NS;
@@ -108,7 +108,7 @@ export function keepLost(
       return runStamp < since;
     });
   runs.put(lostRunKey(run.runStamp), { ...run, attempts: [] });
-  for (const attempt of lost) attempts.put(lostAttemptKey(executionId(attempt.stamp, attempt.node)), attempt);
+  for (const attempt of lost) attempts.put(lostAttemptKey(attemptIdOf(attempt.stamp, attempt.node)), attempt);
 }
 
 /** Called when another job gets this name. Late results of the deleted job must not count for it. */
@@ -121,12 +121,12 @@ export function forgetLost({ overlay }: Ledger, name: JobName): void {
 }
 
 /**
- * Records the actual result of an execution that was recorded as lost, and whose job was deleted. If it has succeeded,
+ * Records the actual result of an attempt that was recorded as lost, and whose job was deleted. If it has succeeded,
  * this corrects the result of its run.
  */
-export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: FinishItem, out: Change[]): void {
+export function correctDeletedRun(ledger: Ledger, lost: AttemptRecord, item: FinishItem, out: Change[]): void {
   const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
-  attempts.delete(lostAttemptKey(executionId(item.stamp, item.node)));
+  attempts.delete(lostAttemptKey(attemptIdOf(item.stamp, item.node)));
   if (item.outcome !== 'success') return;
   // The job may have been restored, and then renamed.
   const job = ledger.currentName(lost.job);
@@ -150,7 +150,7 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;
   const { result } = run;
-  const dropped: ExecutionRecord = { ...corrected, shortOutput: item.output };
+  const dropped: AttemptRecord = { ...corrected, shortOutput: item.output };
   const status = statusOfResult(result);
   out.push({ type: 'launchEnded', job, runStamp, status, before: 'failed', result, isCorrection: true, dropped });
 }

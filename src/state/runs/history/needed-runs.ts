@@ -9,12 +9,12 @@ import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { isBelated, purposeOf } from '../launch/purposes.ts';
+import { listsWith, notDoneRuns, runsNeedingResults } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
+import { findUndonePlan, hasManyUndonePlans, isPlannedWork } from '../not-done/undone-plans.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
 import type { ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns, type WorkRef } from '../records.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUndonePlan, hasManyUndonePlans, isPlannedWork } from '../unrepeated/undone-plans.ts';
-import { listsWith, runsNeedingResults, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 /* The runs of a parent that retention keeps for its children. */
 
@@ -65,21 +65,17 @@ function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly
  * Several runs can share the work of one due time, for example if a rerun repeats it on the failed nodes. A child with
  * `placement: parent` needs all of these runs to find its nodes.
  */
-function otherPartsOf(
-  reads: RetentionReads,
-  { name, unrepeated }: JobRecord,
-  stamps: ReadonlySet<Stamp>,
-): readonly Run[] {
+function otherPartsOf(reads: RetentionReads, { name, notDone }: JobRecord, stamps: ReadonlySet<Stamp>): readonly Run[] {
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   // Thousands of planned runs can be for the same time.
   const keyOf = (work: WorkRef): string => `${work.forMs} ${isPlannedWork(work) ? work.id : ''}`;
   const dividedWork = new Set(divided.flatMap((run) => purposeOf(run) ?? []).map(keyOf));
   // If a user has stopped the parent on some nodes, the child isn't listed as blocked, but a rerun will still start it.
-  const isPartlyDone = (listed?: UnrepeatedRun): boolean => listed?.nodes !== undefined && listed.wasDone !== true;
-  const isLong = unrepeated !== null && hasManyUndonePlans(reads, name);
+  const isPartlyDone = (listed?: NotDoneRun): boolean => listed?.nodes !== undefined && listed.wasDone !== true;
+  const isLong = notDone !== null && hasManyUndonePlans(reads, name);
   const lists = isLong ? 'limited' : listsWith(reads, name, 'withNodes');
-  const listed = unrepeated === null ? [] : unrepeatedRuns(reads, name, lists);
+  const listed = notDone === null ? [] : notDoneRuns(reads, name, lists);
   for (const { purpose } of listed.filter(isPartlyDone)) dividedWork.add(keyOf(purpose));
   const runs: Run[] = [];
   const collect = (_: string, run: Run): boolean => {

@@ -1,13 +1,13 @@
 import type { JobName } from '../../../common/units.ts';
 import type { Progress } from '../../jobs/records.ts';
-import { isLongList } from '../unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { isLongList } from '../not-done/long-lists.ts';
+import { notDoneRuns } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import type { OutcomeRange } from './history-records.ts';
 import { type OutcomeReads, readOutcomes } from './stored-outcomes.ts';
 
 const limits = {
-  /** Maximum number of ranges of results and of unrepeated runs in the cache. Each takes about 200 bytes. */
+  /** Maximum number of ranges of results and of runs that are not done in the cache. Each takes about 200 bytes. */
   cachedOutcomes: 400_000,
 } as const;
 
@@ -18,7 +18,7 @@ export interface JobOutcomes extends Pick<Progress, 'failure' | 'lastDone'> {
   readonly ranges: readonly OutcomeRange[];
   readonly isCut: boolean;
   /** Null if the list is too long to be held in memory. */
-  readonly unrepeated: readonly UnrepeatedRun[] | null;
+  readonly notDone: readonly NotDoneRun[] | null;
   readonly isDeleted: boolean;
 }
 
@@ -26,13 +26,13 @@ export function readJobOutcomes(state: OutcomeReads, job: JobName, sinceMs: numb
   const progress = state.get('progress', job);
   const { ranges, isCut } = readOutcomes(state, job, sinceMs, progress);
   const { failure = null, lastDone = null } = progress ?? {};
-  const readAll = () => (progress?.unrepeated == null ? [] : unrepeatedRuns(state, job));
-  const unrepeated = isLongList(progress?.unrepeated) ? null : readAll();
-  return { sinceMs, ranges, isCut, failure, lastDone, unrepeated, isDeleted: progress === undefined };
+  const readAll = () => (progress?.notDone == null ? [] : notDoneRuns(state, job));
+  const notDone = isLongList(progress?.notDone) ? null : readAll();
+  return { sinceMs, ranges, isCut, failure, lastDone, notDone, isDeleted: progress === undefined };
 }
 
 const sizeOf = (outcomes: JobOutcomes | undefined): number =>
-  outcomes === undefined ? 0 : 1 + outcomes.ranges.length + (outcomes.unrepeated?.length ?? 0);
+  outcomes === undefined ? 0 : 1 + outcomes.ranges.length + (outcomes.notDone?.length ?? 0);
 
 /** Remembers the results of jobs until they run again, because reading a million runs takes seconds. */
 export class OutcomeCache {

@@ -11,14 +11,14 @@ import type { Prune } from '../command-fields.ts';
 import { purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
 import { isCopyingResults } from '../planned/plan-holds.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import type { AttemptRecord, Run } from '../records.ts';
 import { keyOfRun } from '../records.ts';
 import { isFailedResult } from '../results/run-results.ts';
-import { visitExecutions } from '../storage/attempt-reads.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { visitAttemptsOfJob } from '../storage/attempt-reads.ts';
 import { type RetentionReads, runsNeededByChildren } from './needed-runs.ts';
 
 export const retentionLimits = {
@@ -28,10 +28,10 @@ export const retentionLimits = {
 
 export const limits = {
   /**
-   * Maximum number of executions that one command deletes. In measurements, this took 10 ms to apply and 30 ms to
+   * Maximum number of attempts that one command deletes. In measurements, this took 10 ms to apply and 30 ms to
    * commit.
    */
-  executionsPerPrune: 1_000,
+  attemptsPerPrune: 1_000,
   /** Number of failed attempts that a job without `retention` keeps beside its latest attempts, and for how many days. */
   keptFailures: 10,
   keptFailureDays: 30,
@@ -39,35 +39,35 @@ export const limits = {
   protectedSleepers: 1_000,
 } as const;
 
-type Kept = Pick<JobRecord, 'name' | 'executionsKept' | 'executionsRunning' | 'retention'>;
+type Kept = Pick<JobRecord, 'name' | 'attemptsKept' | 'attemptsRunning' | 'retention'>;
 
-/** Returns how long a job's executions are retained, in ms. Null if their age doesn't matter. */
+/** Returns how long a job's attempts are retained, in ms. Null if their age doesn't matter. */
 export function retentionAgeMs({ retention }: Pick<JobRecord, 'retention'>): number | null {
   return retention === null || retention.age === null ? null : goDurationMs(retention.age);
 }
 
 /**
- * Returns how many finished executions exceed the job's limit. Running executions count towards the limit but are never
+ * Returns how many finished attempts exceed the job's limit. Running attempts count towards the limit but are never
  * deleted.
  */
-function countSurplusExecutions(kept: Kept): number {
-  const { executionsKept, executionsRunning } = kept;
-  return Math.max(0, Math.min(executionsKept - maxExecutions(kept), executionsKept - executionsRunning));
+function countSurplusAttempts(kept: Kept): number {
+  const { attemptsKept, attemptsRunning } = kept;
+  return Math.max(0, Math.min(attemptsKept - maxExecutions(kept), attemptsKept - attemptsRunning));
 }
 
 export const maxExecutions = ({ name, retention }: Pick<Kept, 'name' | 'retention'>): number =>
-  retention?.count ?? (isInstanceName(name) ? retentionLimits.attemptsPerInstance : runLimits.executionsPerJob);
+  retention?.count ?? (isInstanceName(name) ? retentionLimits.attemptsPerInstance : runLimits.attemptsPerJob);
 
 export const maxProtectedSleepers = (job: Pick<Kept, 'name' | 'retention'>): number =>
   Math.min(maxExecutions(job), limits.protectedSleepers);
 
-/** Executions are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
+/** Attempts are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
 const groupSize = (kept: Pick<Kept, 'name' | 'retention'>): number => Math.ceil(maxExecutions(kept) / 10);
 
-export const hasSurplusExecutions = (kept: Kept): boolean => countSurplusExecutions(kept) >= groupSize(kept);
+export const hasSurplusAttempts = (kept: Kept): boolean => countSurplusAttempts(kept) >= groupSize(kept);
 
 /**
- * Whether the job deletes its surplus executions with this launch, even if they are fewer than a group. Each job has its
+ * Whether the job deletes its surplus attempts with this launch, even if they are fewer than a group. Each job has its
  * own turn. Otherwise, jobs with the same schedule would all delete a group in the same second, and delay their starts:
  * by 50 ms with 100 jobs.
  */
@@ -76,7 +76,7 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
 }
 
 /**
- * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
+ * A paused child can need thousands of its parent's runs, and each search for surplus attempts reads them all. So the more
  * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
  */
 export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
@@ -84,15 +84,15 @@ export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolea
   if (run.more !== undefined && !isPowerOfTwo(run.more.count)) return false;
   // The same goes for the attempts of many runs that wait for their retries.
   const sleepers = countProtectedSleepers(ledger.runs.reads, job);
-  const waiting = job.openRuns - job.executionsRunning + sleepers;
-  if (waiting > MANY_OPEN_RUNS) return job.executionsKept % MANY_OPEN_RUNS === 0;
+  const waiting = job.openRuns - job.attemptsRunning + sleepers;
+  if (waiting > MANY_OPEN_RUNS) return job.attemptsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;
-  const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
-  return job.executionsKept % rarity === 0;
+  const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusAttempts(job) / runLimits.attemptsPerJob)));
+  return job.attemptsKept % rarity === 0;
 }
 
 /**
- * Whether the end of an attempt of this run makes the scheduler search for surplus executions. Each search reads all
+ * Whether the end of an attempt of this run makes the scheduler search for surplus attempts. Each search reads all
  * attempts of the run, so for a run on many nodes it only takes place when the number of pending nodes has halved.
  */
 export const isTurnToPrune = (run: Run | undefined): boolean =>
@@ -109,17 +109,17 @@ const MANY_ATTEMPTS = 256;
 const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 
 /**
- * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited
+ * Deletes surplus attempts and their outputs, oldest first, and returns their number. One command deletes a limited
  * number; `prune` deletes the rest.
  */
 export function dropSurplus(ledger: Ledger, job: JobRecord): number {
   const keptSinceMs = wallMsOf(ledger.lastStampNs);
-  return drop(ledger, job, { endedBefore: null, nowNs: wallNs(0n), most: limits.executionsPerPrune, keptSinceMs });
+  return drop(ledger, job, { endedBefore: null, nowNs: wallNs(0n), most: limits.attemptsPerPrune, keptSinceMs });
 }
 
-/** Deletes surplus executions, and those that are too old by the clock of the leader. */
+/** Deletes surplus attempts, and those that are too old by the clock of the leader. */
 export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
-  let most: number = limits.executionsPerPrune;
+  let most: number = limits.attemptsPerPrune;
   for (const { job: name, endedBeforeMs } of items) {
     const job = ledger.job(name);
     if (job === undefined || most === 0) continue;
@@ -127,19 +127,19 @@ export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
     const nowNs = wallNsOf(wallMs((endedBeforeMs ?? 0) + (retentionAgeMs(job) ?? 0)));
     const dropped = drop(ledger, job, { endedBefore, nowNs, most });
     most -= dropped;
-    if (dropped > 0) ledger.putJob({ ...job, executionsKept: job.executionsKept - dropped });
+    if (dropped > 0) ledger.putJob({ ...job, attemptsKept: job.attemptsKept - dropped });
   }
   return DONE;
 }
 
 function drop(ledger: Ledger, job: JobRecord, dropping: Dropping): number {
   const { expired } = findExpired(ledger.reads, job, dropping);
-  for (const [record, run] of expired) ledger.runs.deleteExecution(record, run);
+  for (const [record, run] of expired) ledger.runs.deleteAttempt(record, run);
   return expired.length;
 }
 
 interface Dropping {
-  /** Executions that ended before this time are deleted. Null if age doesn't matter. */
+  /** Attempts that ended before this time are deleted. Null if age doesn't matter. */
   readonly endedBefore: WallNs | null;
   /** The time by the clock of the leader. */
   readonly nowNs: WallNs;
@@ -149,14 +149,14 @@ interface Dropping {
 }
 
 /**
- * Whether the execution started after `before`. Executions are sorted by start time, so all following ones then ended
- * after `before`, too. An execution that started while the clock was ahead doesn't count.
+ * Whether the attempt started after `before`. Attempts are sorted by start time, so all following ones then ended
+ * after `before`, too. An attempt that started while the clock was ahead doesn't count.
  */
-const beganSince = ({ stamp, startedAtNs }: ExecutionRecord, before: WallNs, nowNs: WallNs): boolean =>
+const beganSince = ({ stamp, startedAtNs }: AttemptRecord, before: WallNs, nowNs: WallNs): boolean =>
   stamp >= before && startedAtNs >= before && startedAtNs <= nowNs;
 
 /**
- * Returns the executions of a job that have to be deleted, and the end of the next one that expires by its age. Those of
+ * Returns the attempts of a job that have to be deleted, and the end of the next one that expires by its age. Those of
  * an open run, of the latest run, and of runs that a child needs are never deleted.
  */
 export function findExpired(
@@ -164,9 +164,9 @@ export function findExpired(
   job: JobRecord,
   { endedBefore, nowNs, most, keptSinceMs = Number.POSITIVE_INFINITY }: Dropping,
 ) {
-  const expired: (readonly [ExecutionRecord, Run | undefined])[] = [];
+  const expired: (readonly [AttemptRecord, Run | undefined])[] = [];
   let nextEndNs: WallNs | null = null;
-  let surplus = countSurplusExecutions(job);
+  let surplus = countSurplusAttempts(job);
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
   if (childrenOf(reads, job).some((child) => isCopyingResults(reads, child))) return { expired, nextEndNs };
   const needed = runsNeededByChildren(reads, job);
@@ -176,11 +176,11 @@ export function findExpired(
   const isUnfinished = countProtectedSleepers(reads, job) > 0 ? (run: Run) => run.result === null : isOpenRun;
   const isUnexamined = (run: Run | undefined): boolean =>
     run !== undefined && (isUnfinished(run) || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
-  const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
+  const isCurrent = ({ runStamp }: AttemptRecord, run: Run | undefined): boolean =>
     runStamp === job.latestRun ||
     (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
     isUnexamined(run ?? reads.get('runs', keyOfRun(job.name, runStamp)));
-  visitExecutions(reads, job.name, (record, run) => {
+  visitAttemptsOfJob(reads, job.name, (record, run) => {
     if (record.state.result === 'running' || isCurrent(record, run)) return true;
     const isSurplus = surplus > 0;
     // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
@@ -195,14 +195,14 @@ export function findExpired(
     const isLast = endedBefore === null || beganSince(record, endedBefore, nowNs);
     if (isSurplus || (!isLast && record.finishedAtNs < endedBefore)) expired.push([record, run]);
     else if (nextEndNs === null || record.finishedAtNs < nextEndNs) nextEndNs = record.finishedAtNs;
-    // If age doesn't matter, no execution after the last surplus one has to be read.
+    // If age doesn't matter, no attempt after the last surplus one has to be read.
     return expired.length < most && (surplus > 0 || (isSurplus ? endedBefore !== null : !isLast));
   });
   return { expired, nextEndNs };
 }
 
 /** Whether it is the latest attempt or the latest failure on its node. The table of nodes links to their outputs. */
-function isInRow(reads: RetentionReads, { job, node, stamp }: ExecutionRecord): boolean {
+function isInRow(reads: RetentionReads, { job, node, stamp }: AttemptRecord): boolean {
   const row = reads.get('nodeRows', rowKey(job, node));
   return (
     row !== undefined &&
@@ -222,11 +222,11 @@ const KEPT_FAILURE_NS = BigInt(limits.keptFailureDays * 86_400) * 1_000_000_000n
 function isFailureOfInterest(
   reads: RetentionReads,
   job: JobRecord,
-  { state, stop, stamp, runStamp }: ExecutionRecord,
+  { state, stop, stamp, runStamp }: AttemptRecord,
 ): boolean {
   if (state.result !== 'failed' || stop !== null) return false;
   if (job.latestRun - stamp <= KEPT_FAILURE_NS) return true;
   const run = reads.get('runs', keyOfRun(job.name, runStamp));
   const purpose = run && purposeOf(run);
-  return purpose != null && findUnrepeated(reads, job, purpose) !== undefined;
+  return purpose != null && findNotDone(reads, job, purpose) !== undefined;
 }

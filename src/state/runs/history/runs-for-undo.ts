@@ -6,7 +6,7 @@ import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { OverlayTable } from '../../machine/overlay.ts';
 import { forgetSteps } from '../chains/step-inputs.ts';
-import { absentRuns, type ExecutionRecord, executionKey, keyOfRun, type Run } from '../records.ts';
+import { type AttemptRecord, absentRuns, keyOfAttempt, keyOfRun, type Run } from '../records.ts';
 import { limits, retentionAgeMs } from './retention.ts';
 
 /*
@@ -41,10 +41,10 @@ export function keepRun({ overlay }: Ledger, { more: _, ...run }: Run): void {
 }
 
 /** The same for an attempt that has ended. `output`: its output, unless that is already stored. */
-export function keepAttempt({ overlay, runs }: Ledger, attempt: ExecutionRecord, output?: Uint8Array): void {
+export function keepAttempt({ overlay, runs }: Ledger, attempt: AttemptRecord, output?: Uint8Array): void {
   const kept = overlay.table('jobsForUndo').get(attempt.job);
   if (kept === undefined) return;
-  const key = executionKey(attempt.job, attempt.stamp, attempt.node);
+  const key = keyOfAttempt(attempt.job, attempt.stamp, attempt.node);
   overlay.table('attemptsForUndo').put(key, output === undefined ? attempt : runs.withOutput(attempt, output));
   if (kept.ageMs !== null)
     overlay.table('expiriesForUndo').put(`${timeKey(wallMsOf(attempt.finishedAtNs) + kept.ageMs)}${key}`, key);
@@ -69,7 +69,7 @@ export function restoreKeptRuns(ledger: Ledger, name: JobName): boolean {
   for (const attempt of take(overlay.table('attemptsForUndo'), prefix).values()) {
     const run = runs.get(attempt) ?? ended.get(keyOfRun(name, attempt.runStamp));
     if (run === undefined) runs.deleteOutput(attempt);
-    else runs.addExecution(run, attempt);
+    else runs.storeAttempt(run, attempt);
   }
   // The attempts of these runs have expired in the meantime.
   for (const run of ended.values()) if (runs.get(run) === undefined) runs.history.add(run);
@@ -99,7 +99,7 @@ function forgetKeptRuns({ overlay, runs, changes }: Ledger, name: JobName): numb
 /** Deletes kept attempts that are older than their job's `retention.age` at `nowMs`. Without a time, space is short. */
 export function applyDropKeptRuns(ledger: Ledger, { nowMs }: { readonly nowMs?: WallMs }): CommandResult {
   const { overlay, runs } = ledger;
-  let left: number = limits.executionsPerPrune;
+  let left: number = limits.attemptsPerPrune;
   if (nowMs === undefined) {
     overlay.table('jobsForUndo').visit('', (name) => {
       left -= forgetKeptRuns(ledger, jobName(name));

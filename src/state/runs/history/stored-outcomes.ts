@@ -5,9 +5,9 @@ import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import {
+  type AttemptRecord,
   absentRuns,
   type DueOutcome,
-  type ExecutionRecord,
   keyOfRun,
   keyOfRunsSince,
   type LateStartCause,
@@ -54,7 +54,7 @@ export function readOutcomes(
   if (progress?.notesKept !== 0) state.scan('runs', absentRuns(job), add);
   const prefix = startedRuns(job);
   const from = typeof since === 'bigint' ? keyOfRun(job, since) : keyOfRunsSince(job, since);
-  if (progress?.executionsKept !== 0) {
+  if (progress?.attemptsKept !== 0) {
     // The state machine reads records that aren't encoded yet.
     if (state.scanEncoded === undefined) state.scan('runs', prefix, add, from);
     else state.scanEncoded('runs', prefix, addEncoded, from);
@@ -136,16 +136,16 @@ interface WantedRun {
 }
 
 /**
- * Finds the last successful execution of the run with this due time or, if `hasFailed` is true, the last one that didn't
+ * Finds the last successful attempt of the run with this due time or, if `hasFailed` is true, the last one that didn't
  * succeed. Undefined if it is no longer stored. `runStamp`: the run, if it is known. `mayBeRequested`:
  * whether any requested run with this time will do.
  */
-export function findExecution(
+export function findAttemptById(
   state: Pick<StateReads, 'scan' | 'run'>,
   { job, dueMs, runStamp, node }: WantedRun,
   hasFailed: boolean,
   mayBeRequested = true,
-): ExecutionRecord | undefined {
+): AttemptRecord | undefined {
   let found = runStamp;
   let left = SEARCHED_RUNS;
   const visit = (_: string, run: Run): boolean => {
@@ -160,6 +160,6 @@ export function findExecution(
     return found === undefined && left > 0;
   };
   if (found === undefined) state.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, dueMs));
-  const executions = found === undefined ? [] : (state.run({ job, runStamp: found })?.executions ?? []);
-  return executions.findLast((one) => (node ?? one.node) === one.node && hasSucceeded(one) !== hasFailed);
+  const attempts = found === undefined ? [] : (state.run({ job, runStamp: found })?.executions ?? []);
+  return attempts.findLast((one) => (node ?? one.node) === one.node && hasSucceeded(one) !== hasFailed);
 }

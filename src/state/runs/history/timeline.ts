@@ -1,15 +1,15 @@
-import { executionId, jobName, nodeName, stamp, wallNsOf } from '../../../common/units.ts';
+import { attemptIdOf, jobName, nodeName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { StoreReads } from '../../../store/port.ts';
 import { keyText, tableKey } from '../../machine/keys.ts';
 import type { Overlay } from '../../machine/overlay.ts';
-import { type EntryQuery, isLateExecution, type RunEntry, type RunList } from '../../machine/reads.ts';
+import { type EntryQuery, isLateAttempt, type RunEntry, type RunList } from '../../machine/reads.ts';
 import { textList } from '../../machine/table-row.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
-import { type ExecutionRecord, noteOf, type Run, type RunRef } from '../records.ts';
+import { type AttemptRecord, noteOf, type Run, type RunRef } from '../records.ts';
 import { endStateOf } from '../results/run-results.ts';
 
 /*
- * The timeline lists all stored runs by time. It answers which runs are unfinished, which executions ended last, and what
+ * The timeline lists all stored runs by time. It answers which runs are unfinished, which attempts ended last, and what
  * happened in a period. It consists of several lists, so that the few runs with a problem are found quickly among
  * millions of successful ones. It is derived from the records of runs, and no decision depends on it.
  *
@@ -25,8 +25,8 @@ const STAMP_BITS = 6n;
  * of its records may differ. The lists are sorted by:
  *
  * - `all`, `open`: the stamp of the run
- * - `succeeded`, `failed`, `lost`: the end of the execution. A record covers 67 ms
- * - `late`: the stamp of the execution
+ * - `succeeded`, `failed`, `lost`: the end of the attempt. A record covers 67 ms
+ * - `late`: the stamp of the attempt
  * - `missed`, `skipped`: the last due time
  */
 const lists: Readonly<Record<RunList, readonly [letter: string, timeBits: bigint]>> = {
@@ -51,7 +51,7 @@ class TimelineChanges {
   readonly records = new Map<string, Map<string, number>>();
 
   /** `by` is 1 if the entry is added, and -1 if it is removed. */
-  count(by: number, list: RunList, at: bigint, { job, runStamp }: RunRef, execution?: ExecutionRecord): void {
+  count(by: number, list: RunList, at: bigint, { job, runStamp }: RunRef, execution?: AttemptRecord): void {
     const [letter, timeBits] = lists[list];
     const [firstAt, firstStamp] = [truncated(at, timeBits), truncated(runStamp, STAMP_BITS)];
     const key = `${letter}${timeText(firstAt)}\0${firstStamp}`;
@@ -61,10 +61,10 @@ class TimelineChanges {
     this.records.set(key, entries.set(entry, (entries.get(entry) ?? 0) + by));
   }
 
-  execution(by: number, execution: ExecutionRecord): void {
-    const result = endStateOf(execution);
-    if (result !== null) this.count(by, result, execution.finishedAtNs, execution, execution);
-    if (isLateExecution(execution)) this.count(by, 'late', execution.stamp, execution, execution);
+  execution(by: number, attempt: AttemptRecord): void {
+    const result = endStateOf(attempt);
+    if (result !== null) this.count(by, result, attempt.finishedAtNs, attempt, attempt);
+    if (isLateAttempt(attempt)) this.count(by, 'late', attempt.stamp, attempt, attempt);
   }
 
   /** `other`: the record before or after the change. What both have in common isn't counted. */
@@ -104,7 +104,7 @@ function readEntry(firstAt: bigint, firstStamp: bigint, text: string): RunEntry 
   const [time = '', offset = '', job = '', attempt, ...node] = text.split(' ');
   const [at, runStamp] = [firstAt + BigInt(time), stamp(firstStamp + BigInt(offset))];
   const execution =
-    attempt === undefined ? null : executionId(stamp(runStamp + BigInt(attempt)), nodeName(node.join(' ')));
+    attempt === undefined ? null : attemptIdOf(stamp(runStamp + BigInt(attempt)), nodeName(node.join(' ')));
   return { job: jobName(job), runStamp, execution, at, position: `${timeText(at)}${runStamp}${execution ?? ''}` };
 }
 

@@ -31,18 +31,18 @@ export function defaultInput({ params }: Pick<JobRecord, 'params'>): { readonly 
 }
 
 /**
- * Whether executions of the job must not overlap. If so, their node has to stop them when it loses contact with the
+ * Whether attempts of the job must not overlap. If so, their node has to stop them when it loses contact with the
  * leader (guarantee P3).
  */
 export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
   ['forbid', 'replace', 'queue'].includes(job.concurrency);
 
-/** Whether the number of concurrent executions is limited. `pool` is the pool of the job, if it has one. */
+/** Whether the number of concurrent attempts is limited. `pool` is the pool of the job, if it has one. */
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
 
 /**
- * Whether an execution may continue without contact to the leader, although it occupies a slot. If the job names its node,
+ * Whether an attempt may continue without contact to the leader, although it occupies a slot. If the job names its node,
  * no other one could take the slot anyway. But other jobs may be waiting for a place in a pool.
  */
 export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null): boolean {
@@ -104,7 +104,7 @@ export function placementOf(job: JobDefinition | undefined): PlacementWish {
 /**
  * Returns whether only the assigned node can do the work, as an object to spread into a message. This is the case for
  * rollouts, for `placement: parent`, for runs that a user has limited to one node, and for a job that runs on all matching
- * nodes: any other node has its own execution. Only `retry.elsewhere` lets the later attempts of such a job move.
+ * nodes: any other node has its own attempt. Only `retry.elsewhere` lets the later attempts of such a job move.
  */
 export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig' | 'retry'> | undefined,

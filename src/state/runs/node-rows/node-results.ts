@@ -5,16 +5,16 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { kindOf, shorten } from '../../problems/causes.ts';
 import { failureOfAttempt } from '../../problems/run-troubles.ts';
 import { purposeOf } from '../launch/purposes.ts';
-import type { ExecutionRecord, Run } from '../records.ts';
+import { needsEachNode } from '../not-done/each-node.ts';
+import { isBesideUndoneWork } from '../not-done/overridden-params.ts';
+import type { AttemptRecord, Run } from '../records.ts';
 import { reaches } from '../results/job-health.ts';
 import { hasSucceeded } from '../results/run-results.ts';
-import { needsEachNode } from '../unrepeated/each-node.ts';
-import { isBesideUndoneWork } from '../unrepeated/overridden-params.ts';
 import type { NodeRow } from './records.ts';
 import { isFailing } from './spread.ts';
 
 /** Updates the row of a node when the last attempt of a run has ended there, or when a late report has corrected it. */
-export function noteNodeResult(ledger: Ledger, run: Run, attempt: ExecutionRecord): void {
+export function noteNodeResult(ledger: Ledger, run: Run, attempt: AttemptRecord): void {
   const { nodeRows } = ledger;
   const { job: name, runStamp } = run;
   const nodes = run.pending + run.succeeded + run.failed + (run.absentNodes?.length ?? 0);
@@ -38,7 +38,7 @@ export function withResult(
   job: JobName,
   row: NodeRow,
   run: Run,
-  attempt: ExecutionRecord,
+  attempt: AttemptRecord,
 ): NodeRow | null {
   const forMs = purposeOf(run)?.forMs;
   if (forMs === undefined) return null;

@@ -13,12 +13,12 @@ import { dropRows, reviewRows, troubleOnNodes } from '../../problems/spreading-f
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { purposeOf, wholeOf } from '../launch/purposes.ts';
+import { placingJobOf } from '../not-done/each-node.ts';
+import { addNotDone } from '../not-done/not-done-ledger.ts';
+import { findNotDone, notDoneRuns } from '../not-done/not-done-reads.ts';
+import { notDoneOf } from '../not-done/record-of-run.ts';
+import { forgetNodes } from '../not-done/settle-work.ts';
 import { afterFailure } from '../results/job-health.ts';
-import { placingJobOf } from '../unrepeated/each-node.ts';
-import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
-import { forgetNodes } from '../unrepeated/settle-work.ts';
-import { addUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { isFailing } from './spread.ts';
 
 /**
@@ -47,9 +47,9 @@ export function forgetUnmatchedNodes(ledger: Ledger, out: readonly Change[], fir
 function reviewNodes(ledger: Ledger, job: JobRecord): void {
   const { name } = job;
   const idle = ledger.nodeRows.idleRows(name);
-  if ((job.unrepeated === null && idle.length === 0) || isUpgradingFrom013(ledger)) return;
+  if ((job.notDone === null && idle.length === 0) || isUpgradingFrom013(ledger)) return;
   const isUnmatched = unmatchedTestOf(ledger, job);
-  if (job.unrepeated !== null) forgetUnmatched(ledger, job, isUnmatched);
+  if (job.notDone !== null) forgetUnmatched(ledger, job, isUnmatched);
   for (const { node } of idle)
     if (knownTagsOf(ledger, node) !== undefined && !isUnmatched(node)) countAgain(ledger, name, node);
 }
@@ -64,15 +64,13 @@ function unmatchedTestOf(ledger: Ledger, job: JobRecord): (node: NodeName) => bo
 
 function forgetUnmatched(ledger: Ledger, job: JobRecord, isUnmatched: (node: NodeName) => boolean): void {
   // A person may choose any node for a run.
-  const listed = unrepeatedRuns(ledger.runs.reads, job.name, 'limited').filter(
-    ({ input }) => input?.node === undefined,
-  );
+  const listed = notDoneRuns(ledger.runs.reads, job.name, 'limited').filter(({ input }) => input?.node === undefined);
   const nodes = [...new Set(listed.flatMap((one) => one.nodes ?? []))].filter(isUnmatched);
   if (nodes.length === 0 || !forgetNodes(ledger, job.name, listed, nodes, 'node_unmatched')) return;
   for (const row of nodes.flatMap((node) => ledger.nodeRows.row(job.name, node) ?? []))
     ledger.nodeRows.keepIdle(job.name, row);
   dropRows(ledger, job.name, nodes, ledger.nowMs);
-  if (ledger.job(job.name)?.unrepeated === null) endMissesOf(ledger, job.name, ledger.nowMs);
+  if (ledger.job(job.name)?.notDone === null) endMissesOf(ledger, job.name, ledger.nowMs);
 }
 
 /** Correcting a wrong tag must not repair a host. So its latest failure is listed again, and is a problem. */
@@ -88,11 +86,11 @@ function countAgain(ledger: Ledger, name: JobName, node: NodeName): void {
   const job = ledger.job(name);
   if (run?.result == null || work == null || job === undefined) return;
   const purpose = wholeOf(work);
-  const listed = findUnrepeated(runs.reads, job, purpose);
+  const listed = findNotDone(runs.reads, job, purpose);
   const nodes = [...new Set([...(listed?.nodes ?? []), node])].sort();
-  if (listed?.nodes !== undefined) addUnrepeated(ledger, { ...listed, nodes });
+  if (listed?.nodes !== undefined) addNotDone(ledger, { ...listed, nodes });
   else if (listed === undefined)
-    addUnrepeated(ledger, { ...unrepeatedOf({ ...run, result: run.result }, purpose, nowMs), nodes });
+    addNotDone(ledger, { ...notDoneOf({ ...run, result: run.result }, purpose, nowMs), nodes });
   const current = ledger.job(name);
   if (current?.failure === null && purpose.forMs >= (current.lastDone?.forMs ?? 0))
     ledger.changeProgress(

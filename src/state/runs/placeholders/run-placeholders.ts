@@ -11,13 +11,13 @@ import {
   type PlaceholderKind,
   type PlaceholderLookup,
 } from '../../jobs/params.ts';
-import type { ExecutionStart } from '../../machine/changes.ts';
+import type { AttemptStart } from '../../machine/changes.ts';
 import { missingVariableReason } from '../../variables/variables.ts';
 import { dateFormatError, runDateError, timeWithMilliseconds } from './run-dates.ts';
 import { fillRunFacts, hasRunFacts, type RunFacts } from './run-facts.ts';
 
-/** Returns the values for the placeholders in the settings of an execution. */
-export function placeholderLookupOf(start: ExecutionStart): PlaceholderLookup {
+/** Returns the values for the placeholders in the settings of an attempt. */
+export function placeholderLookupOf(start: AttemptStart): PlaceholderLookup {
   const { params = {}, secrets, parents = [], clusterValues = {} } = start;
   const values = parents.flatMap((parent) => Object.entries(parent.values));
   // Release 0.6 only replaced the due time in runs that had other values too.
@@ -54,13 +54,13 @@ export interface ClusterValues {
 }
 
 /**
- * Replaces the dates in the parameters of an execution, and adds the variables and dates that its settings contain.
- * `problem`: why the execution must not start, if a placeholder has no value. Otherwise null.
+ * Replaces the dates in the parameters of an attempt, and adds the variables and dates that its settings contain.
+ * `problem`: why the attempt must not start, if a placeholder has no value. Otherwise null.
  */
 export function resolvePlaceholders(
-  given: ExecutionStart,
+  given: AttemptStart,
   { variable, defaults, fillDates }: ClusterValues,
-): { readonly start: ExecutionStart; readonly problem: string | null } {
+): { readonly start: AttemptStart; readonly problem: string | null } {
   const { params, executor, executorConfig } = given;
   // The values of a webhook or a planned run come from outside, so they stay as they are.
   const isData = given.delivery !== undefined || given.isData === true;
@@ -99,7 +99,7 @@ export function resolvePlaceholders(
 const withDefaultValue = (params: StringMap, defaults: StringMap): StringMap =>
   Object.fromEntries(Object.entries(params).filter(([name, value]) => ownValue(defaults, name) === value));
 
-const factsOf = ({ job, runStamp, attempt }: ExecutionStart): RunFacts => ({
+const factsOf = ({ job, runStamp, attempt }: AttemptStart): RunFacts => ({
   'run.id': idOfStamp(runStamp),
   'run.attempt': String(attempt),
   'job.name': jobOfInstance(job),

@@ -5,8 +5,8 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
 import { checkRequestedRun } from '../launch/check-run.ts';
 import { reusedKeyMessage } from '../launch/run-keys.ts';
+import { takeNotDone } from '../not-done/not-done-ledger.ts';
 import type { PlannedRun } from '../records.ts';
-import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { cancelPlan } from './cancel-plan.ts';
 import { cancelAheadOfSweep, outsideCancellations } from './cancel-prefix.ts';
 import { planOfKey } from './find-plan.ts';
@@ -62,8 +62,7 @@ const withData = (run: PlannedRun): PlannedRun =>
 function releaseKey(ledger: Ledger, known: PlannedRecord): void {
   const { job, scheduledAtMs } = known;
   ledger.runs.change(known, ({ plan: _, ...run }) => run);
-  if (takeUnrepeated(ledger, job, workOfPlan(known)) !== undefined)
-    ledger.runs.history.markRepeated(job, scheduledAtMs);
+  if (takeNotDone(ledger, job, workOfPlan(known)) !== undefined) ledger.runs.history.markRepeated(job, scheduledAtMs);
 }
 
 export const otherTimeMessage = 'this Idempotency-Key belongs to a run at another time: to move it, use PUT on its URL';

@@ -5,12 +5,12 @@ import { type CommandResult, DONE, refused } from '../../machine/command-results
 import type { Ledger } from '../../machine/ledger.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { isSameWork } from '../launch/purposes.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
+import { settle } from '../not-done/settle-work.ts';
+import { takeUndoneOfDeleted } from '../not-done/undone-plans.ts';
 import { because } from '../reasons/reasons.ts';
 import type { PlannedRunRef, Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
-import { settle } from '../unrepeated/settle-work.ts';
-import { takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
 import { redateCancellation } from './plan-expiry.ts';
@@ -132,7 +132,7 @@ function dropAttempt(ledger: Ledger, work: UnplacedWork, who: string, out: Chang
 export function markCancelled(ledger: Ledger, run: PlannedRecord, who: string): void {
   const { reads } = ledger.runs;
   const job = ledger.job(run.job);
-  const listed = job && findUnrepeated(reads, job, workOfPlan(run));
+  const listed = job && findNotDone(reads, job, workOfPlan(run));
   if (listed !== undefined) settle(ledger, run.job, [listed], because('dismissed', who));
   releaseFailure(ledger, run.job, run.scheduledAtMs);
   const ended = planOfKey(reads, run.job, run.plan.id);

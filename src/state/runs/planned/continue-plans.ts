@@ -2,8 +2,8 @@ import { type JobName, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findRecord } from '../unrepeated/unrepeated-reads.ts';
+import { takeNotDone } from '../not-done/not-done-ledger.ts';
+import { findRecord } from '../not-done/not-done-reads.ts';
 import { markCancelled } from './cancel-plan.ts';
 import { planOfKey } from './find-plan.ts';
 import { reviewPlanHold } from './plan-holds.ts';
@@ -35,7 +35,7 @@ export function reviewPlans(ledger: Ledger): readonly JobName[] {
     if (job === undefined || plan === undefined) continue;
     if (plan.run.scheduledAtMs === work.forMs) review(ledger, job, plan);
     // The key was planned again during a rerun, and its new run takes the place of this work.
-    else takeUnrepeated(ledger, name, work);
+    else takeNotDone(ledger, name, work);
   }
   const jobs = new Set([...plans.unreviewed.values()].map(({ job }) => job));
   plans.unreviewed.clear();
@@ -51,7 +51,7 @@ function review(ledger: Ledger, job: JobRecord, plan: Plan): void {
   }
   // An undone deletion brings back the list as it was, but the run may still be running, or was cancelled since.
   const isOutdated = !isEndedState(state) || isCancelled(run);
-  if (isOutdated) takeUnrepeated(ledger, job.name, workOfPlan(run));
+  if (isOutdated) takeNotDone(ledger, job.name, workOfPlan(run));
   else if (run.plan.cancelledBy !== undefined) markCancelled(ledger, run, run.plan.cancelledBy);
   else if (state === 'settled') plans.change(plan, 'list', run, home);
 }

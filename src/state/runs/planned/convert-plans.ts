@@ -1,7 +1,7 @@
 import { type JobName, wallMsOf } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { findRecord } from '../not-done/not-done-reads.ts';
 import type { Run } from '../records.ts';
-import { findRecord } from '../unrepeated/unrepeated-reads.ts';
 import { firstKeys, hasJob, planOfKey, readOwn } from './find-plan.ts';
 import { type PlanStores, planAttemptsChanged } from './plan-events.ts';
 import { redateCancellation } from './plan-expiry.ts';
@@ -24,7 +24,7 @@ export function convertBegunPlans(ledger: Ledger, job: JobName): number {
   const keys = firstKeys(runs.reads, 'planIndex', prefix, Number.POSITIVE_INFINITY);
   for (const plan of keys.flatMap((key) => planOfKey(runs.reads, job, key.slice(prefix.length)) ?? [])) {
     const { run } = plan;
-    if (run.result === null) planAttemptsChanged(runs, run, runs.executionsOf(run));
+    if (run.result === null) planAttemptsChanged(runs, run, runs.attemptsOfRun(run));
     else runs.plans.change(plan, isListed(ledger, run) ? 'fail' : 'succeed', run, 'job');
   }
   return keys.length;

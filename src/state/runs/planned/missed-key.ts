@@ -1,7 +1,7 @@
 import type { TableReader } from '../../machine/overlay.ts';
 import { planKeyOf } from '../launch/purposes.ts';
+import { beforeTime, firstUndonePlans } from '../not-done/undone-plans.ts';
 import type { RunNote } from '../records.ts';
-import { beforeTime, firstUndonePlans } from '../unrepeated/undone-plans.ts';
 
 /** With more runs that are not done for one time, no key is looked up. */
 const SEARCHED_RUNS = 20;

@@ -1,7 +1,7 @@
 import type { JobName } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { planKeyOf } from '../launch/purposes.ts';
-import { undoneListOf } from '../unrepeated/undone-plans.ts';
+import { undoneListOf } from '../not-done/undone-plans.ts';
 import { begunOfJob, parseBegun, parseListKey, planLists, repeatedOfJob } from './plan-keys.ts';
 import type { PlanState } from './plan-state.ts';
 

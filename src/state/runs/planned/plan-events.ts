@@ -2,7 +2,7 @@ import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import type { Reason } from '../reasons/reasons.ts';
-import type { ExecutionRecord, Run, RunPurpose } from '../records.ts';
+import type { AttemptRecord, Run, RunPurpose } from '../records.ts';
 import { lastAttempts } from '../results/run-results.ts';
 import { planOfKey, planOfRun, readOwn } from './find-plan.ts';
 import type { PlanLedger } from './plan-ledger.ts';
@@ -35,11 +35,7 @@ export function planAttemptStarted({ plans, reads }: PlanStores, run: Run): void
 }
 
 /** Called when an attempt has ended or was returned, and its run goes on. `attempts`: all of the run. */
-export function planAttemptsChanged(
-  { plans, reads }: PlanStores,
-  run: Run,
-  attempts: readonly ExecutionRecord[],
-): void {
+export function planAttemptsChanged({ plans, reads }: PlanStores, run: Run, attempts: readonly AttemptRecord[]): void {
   const plan = planOfRun(reads, run);
   if (plan === undefined) return;
   const isRunning = attempts.some(({ state }) => state.result === 'running');

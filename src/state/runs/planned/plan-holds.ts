@@ -7,10 +7,10 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { dropsPlanned, type SchedulePause } from '../../pauses/records.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork, planKeyOf } from '../launch/purposes.ts';
+import { type Lists, shortLists } from '../not-done/not-done-reads.ts';
+import { allUndoneTotals, beforeTime } from '../not-done/undone-plans.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork, WorkRef } from '../records.ts';
-import { allUndoneTotals, beforeTime } from '../unrepeated/undone-plans.ts';
-import { type Lists, shortLists } from '../unrepeated/unrepeated-reads.ts';
 import { countUpcoming, hasDuePlans } from './plan-lists.ts';
 import { isPlanned, type PlannedRecord, type PlanRef } from './planned-record.ts';
 import type { GivenUpRuns, PlanSweep } from './records.ts';
@@ -54,7 +54,7 @@ export function canHoldAttempt(ledger: Ledger, run: Run | undefined, work: Unpla
   if (run === undefined) return false;
   const isRepetition = planKeyOf(run) !== undefined;
   return (
-    (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0)
+    (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.attemptsOfRun(run).length === 0)
   );
 }
 
@@ -169,5 +169,5 @@ export function copyResultsInSteps(ledger: Ledger): void {
 }
 
 /** Until that sweep is complete, the parents of the job keep all of their runs. */
-export const isCopyingResults = (reads: Reads, { name, unrepeated }: JobRecord): boolean =>
-  unrepeated !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;
+export const isCopyingResults = (reads: Reads, { name, notDone }: JobRecord): boolean =>
+  notDone !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;

@@ -15,7 +15,7 @@ import { planOnlyAwaiting, setAside } from './sleeping-retries.ts';
 
 /** Returns how many more planned runs a job may open. Runs that sleep before a retry take no place in its queue. */
 export function roomForPlans({ openRuns }: JobRecord, wanted: number, countRetries: () => number): number {
-  const free = runLimits.queuedExecutionsPerJob - openRuns;
+  const free = runLimits.queuedAttemptsPerJob - openRuns;
   if (free >= wanted) return wanted;
   return Math.max(0, Math.min(wanted, free + countRetries(), runLimits.openRunsPerJob - openRuns));
 }

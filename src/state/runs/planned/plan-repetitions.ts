@@ -23,14 +23,14 @@ export function repetitionRetries(ledger: Ledger, run: Run): void {
   const repeated = run.pending + run.succeeded + run.failed === 1 ? findRepeated(ledger, run) : undefined;
   if (repeated?.run.plan.repetition?.runStamp !== run.runStamp) return;
   const { plan } = repeated.run;
-  const tries = triesOfRepetition(ledger.runs.executionsOf(run), plan);
+  const tries = triesOfRepetition(ledger.runs.attemptsOfRun(run), plan);
   annotate(ledger, repeated, { ...plan, repetition: { runStamp: run.runStamp, ...(tries && { tries }) } });
 }
 
 export function repetitionEnded(ledger: Ledger, run: Run): void {
   const repeated = findRepeated(ledger, run);
   if (repeated?.run.plan.repetition?.runStamp !== run.runStamp) return;
-  const attempts = ledger.runs.executionsOf(run);
+  const attempts = ledger.runs.attemptsOfRun(run);
   const tries = triesOfRepetition(attempts, repeated.run.plan);
   const { repetition: _repetition, endedBy: _endedBy, ...plan } = repeated.run.plan;
   const endedBy = stopperOf(ledger, run, attempts);

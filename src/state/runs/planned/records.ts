@@ -1,4 +1,4 @@
-import type { ExecutionId, JobName, NodeName, Stamp, WallMs } from '../../../common/units.ts';
+import type { AttemptId, JobName, NodeName, Stamp, WallMs } from '../../../common/units.ts';
 import {
   amount,
   constant,
@@ -42,7 +42,7 @@ export const runPlan = record({
       attempt: count(),
       reason: oneOf('retry', 'rerun'),
       node: nullable(text<NodeName>()),
-      repeats: later(text<ExecutionId>()),
+      repeats: later(text<AttemptId>()),
     }),
   ),
   /** When a rerun has done the work after a failure, or somebody has dismissed or cancelled it. */

@@ -2,9 +2,9 @@ import type { JobName } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { StoredOutcomes } from '../history/stored-outcomes.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import { keyOfRun, type Run } from '../records.ts';
 import { isFailedResult, lastAttempts } from '../results/run-results.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { findPlan, firstKeys, planOfKey } from './find-plan.ts';
 import { repeatedOfJob } from './plan-keys.ts';
 import type { PlanState } from './plan-state.ts';
@@ -44,7 +44,7 @@ export function withLatestTry(sources: Sources, run: PlannedRecord): PlannedReco
   const repetition = openRepetitionOf(sources.state, run);
   if (repetition !== undefined) return { ...withoutReason, runStamp: repetition.runStamp, result: null };
   const job = isFailedResult(run.result) ? sources.state.job(run.job) : undefined;
-  const listed = job && findUnrepeated(sources.state, job, workOfPlan(run));
+  const listed = job && findNotDone(sources.state, job, workOfPlan(run));
   if (listed?.runStamp !== undefined && listed.runStamp !== run.runStamp)
     return { ...run, runStamp: listed.runStamp, endedAtMs: listed.recordedMs };
   return run.plan.doneBy === undefined ? run : { ...run, runStamp: run.plan.doneBy };
@@ -72,7 +72,7 @@ export function phaseOf(state: StateReads, run: PlannedRecord): PlanState {
 }
 
 function phaseOfRepetition(state: StateReads, repetition: Run, plan: RunPlan): PlanState {
-  const attempts = state.executionsOfRun(repetition);
+  const attempts = state.attemptsByRun(repetition);
   if (attempts.some((attempt) => attempt.state.result === 'running')) return 'running';
   const hasFailed = plan.repetition?.tries !== undefined;
   return hasFailed || lastAttempts(attempts).length > repetition.succeeded + repetition.failed ? 'retrying' : 'queued';
@@ -80,7 +80,7 @@ function phaseOfRepetition(state: StateReads, repetition: Run, plan: RunPlan): P
 
 /** Returns the attempts of the run or, once a rerun has started it again, of that repetition. */
 export function shownTries(state: StateReads, run: PlannedRecord): Tries | undefined {
-  const attempts = hasBegun(run) ? state.executionsOfRun(run) : [];
+  const attempts = hasBegun(run) ? state.attemptsByRun(run) : [];
   const isRepeated = openRepetitionOf(state, run) !== undefined;
   return isRepeated ? triesOfRepetition(attempts, run.plan) : triesOf(attempts, run.plan.tries);
 }

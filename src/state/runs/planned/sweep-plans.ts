@@ -8,14 +8,14 @@ import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork } from '../launch/purposes.ts';
+import { owingNodes } from '../not-done/each-node.ts';
+import { takeNotDone } from '../not-done/not-done-ledger.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
+import { forgetNodes, settle } from '../not-done/settle-work.ts';
+import { firstUndonePlans, replaceUndonePlan, takeUndoneOfDeleted } from '../not-done/undone-plans.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
-import { owingNodes } from '../unrepeated/each-node.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { forgetNodes, settle } from '../unrepeated/settle-work.ts';
-import { firstUndonePlans, replaceUndonePlan, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
-import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { cancelNextKeys } from './cancel-prefix.ts';
 import { firstKeys, readOwn } from './find-plan.ts';
@@ -120,7 +120,7 @@ function unlist(ledger: Ledger, { sweep, most }: Step): Examined {
   if (unlists === undefined) return { sweep, examined: 0 };
   const { after, before, sinceMs, reason, doneOn } = unlists;
   const stored = ledger.job(job);
-  const isCovered = (run: UnrepeatedRun): boolean =>
+  const isCovered = (run: NotDoneRun): boolean =>
     doneOn === null ||
     stored === undefined ||
     (owingNodes(ledger, stored, run) ?? []).every((node) => doneOn.includes(node));
@@ -129,7 +129,7 @@ function unlist(ledger: Ledger, { sweep, most }: Step): Examined {
   );
   const runs = next.filter((run) => run.recordedMs <= sinceMs && isCovered(run));
   if (reason !== null) settle(ledger, job, runs, reason);
-  else for (const { purpose } of runs) takeUnrepeated(ledger, job, purpose);
+  else for (const { purpose } of runs) takeNotDone(ledger, job, purpose);
   const { forMs, id } = next.at(-1)?.purpose ?? after;
   return { sweep: { ...sweep, unlists: { ...unlists, after: { forMs, id } } }, examined: next.length };
 }

@@ -69,7 +69,7 @@ function describeOverload(cause = '', name = ''): string {
     case 'job':
       return 'too many runs were waiting for others of the same job (max_executions)';
     default:
-      return `more than ${runLimits.queuedExecutionsPerJob} attempts of the job would have been waiting`;
+      return `more than ${runLimits.queuedAttemptsPerJob} attempts of the job would have been waiting`;
   }
 }
 
@@ -154,7 +154,7 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     text: (cause, name) =>
       cause === 'connection'
         ? describeOverload(cause, name)
-        : `${runLimits.queuedExecutionsPerJob} executions of the job wait: no more may`,
+        : `${runLimits.queuedAttemptsPerJob} executions of the job wait: no more may`,
     explanation: describeOverload,
   },
   job_deleted: {

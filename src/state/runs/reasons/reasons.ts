@@ -13,7 +13,7 @@ export const reasonCodes = [
   'rolled_back',
   'passed_before_restore',
   'too_many_runs',
-  /** What the job's executions wait for (`WaitCause`), and the name of the pool or the host. */
+  /** What the job's attempts wait for (`WaitCause`), and the name of the pool or the host. */
   'too_many_executions',
   'job_deleted',
   'job_deleted_during_run',

@@ -11,12 +11,12 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import type { OutcomeReads } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
 import { firstNodeFailureMs } from '../node-rows/row-reads.ts';
+import { limits as listLimits, notDoneParts } from '../not-done/long-lists.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
+import { beforeTime, countUndoneBefore, firstUndonePlans, lastUndonePlans } from '../not-done/undone-plans.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { isBlocked } from '../reasons/reasons.ts';
 import { isFailedResult } from '../results/run-results.ts';
-import { limits as listLimits, unrepeatedParts } from '../unrepeated/long-lists.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { beforeTime, countUndoneBefore, firstUndonePlans, lastUndonePlans } from '../unrepeated/undone-plans.ts';
 import {
   countIn,
   firstAfter,
@@ -115,10 +115,10 @@ export interface RunReport {
   /** Number of jobs that missed a run in this period, even if they have run since. */
   readonly jobsWithMissedRuns: number;
   /** The runs of this period whose work wasn't done. `named`: some of their jobs. */
-  readonly unrepeated: { readonly total: number; readonly jobs: number; readonly named: readonly UnrepeatedOfJob[] };
+  readonly notDone: { readonly total: number; readonly jobs: number; readonly named: readonly NotDoneOfJob[] };
 }
 
-interface UnrepeatedOfJob {
+interface NotDoneOfJob {
   readonly job: JobName;
   readonly runs: number;
   readonly latestMs: WallMs;
@@ -139,7 +139,7 @@ const RECORDS_PER_SLICE = 1_000;
 const RECORDS_PER_JOB = 4;
 
 const countStoredRuns = (ranges: readonly OutcomeRange[]): number =>
-  ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 0);
+  ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.attemptsPerJob), 0);
 
 const MINUTE_MS = 60_000;
 /** A report compares its period with this time before it. */
@@ -196,9 +196,9 @@ function* addJob(
   { name, job, found }: FoundJob,
 ): TimeSliced<void> {
   const onNode = query.node === undefined ? undefined : yield* outcomesOnNode(state, name, found, query.node, query);
-  const { ranges, isCut, unrepeated } = onNode ?? found;
+  const { ranges, isCut, notDone } = onNode ?? found;
   if (ranges.length > 0) {
-    const owed = unrepeated === null ? yield* readLongList(state, name, query) : owedIn(query, unrepeated);
+    const owed = notDone === null ? yield* readLongList(state, name, query) : owedIn(query, notDone);
     builder.add(name, job, exactRanges(rules, name, ranges, query), found, owed);
   }
   const isOverwritten = isCut && !found.ranges.some(({ firstMs }) => firstMs <= query.fromMs);
@@ -226,10 +226,10 @@ function* candidatesFor(
 /** The work of a job in a period that is not done. Of a long list, `latest` only has the end. */
 interface OwedWork {
   readonly total: number;
-  readonly latest: readonly UnrepeatedRun[];
+  readonly latest: readonly NotDoneRun[];
 }
 
-function owedIn({ fromMs, toMs }: Period, runs: readonly UnrepeatedRun[]): OwedWork {
+function owedIn({ fromMs, toMs }: Period, runs: readonly NotDoneRun[]): OwedWork {
   const latest = runs.filter(({ atMs }) => atMs >= fromMs && atMs < toMs);
   return { total: latest.length, latest };
 }
@@ -242,18 +242,18 @@ function* readLongList(state: State, job: JobName, period: Period): TimeSliced<O
   let owed: OwedWork = { total: 0, latest: [] };
   let parts = 0;
   let unread = 0;
-  const sample = (): readonly UnrepeatedRun[] => {
+  const sample = (): readonly NotDoneRun[] => {
     const { latest } = owedIn(period, lastUndonePlans(state, job, LATEST_PLANS, beforeTime(period.toMs)));
     unread = countUndoneBefore(state, job, period.toMs) - countUndoneBefore(state, job, period.fromMs) - latest.length;
     return latest;
   };
-  for (const part of unrepeatedParts(state, job, sample)) {
+  for (const part of notDoneParts(state, job, sample)) {
     parts += 1;
     if (parts % PARTS_PER_SLICE === 0) yield;
     const { total, latest } = owedIn(period, part);
     if (total === 0) continue;
     const sorted = [...owed.latest, ...latest].sort((a, b) => a.atMs - b.atMs);
-    owed = { total: owed.total + total, latest: sorted.slice(-listLimits.unrepeatedInMemory) };
+    owed = { total: owed.total + total, latest: sorted.slice(-listLimits.notDoneInMemory) };
   }
   return { ...owed, total: owed.total + unread };
 }
@@ -282,7 +282,7 @@ function* namesWith(state: State, prefix: string): Generator<JobName, void> {
 }
 
 const NAMES_PER_READ = 250;
-/** Number of jobs with unrepeated runs that a report names. */
+/** Number of jobs with runs that are not done that a report names. */
 const NAMED_JOBS = 50;
 
 const noTimes: ReadonlySet<WallMs> = new Set();
@@ -301,7 +301,7 @@ class ReportBuilder {
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
-  readonly #unrepeated = { total: 0, jobs: 0, named: [] as UnrepeatedOfJob[] };
+  readonly #notDone = { total: 0, jobs: 0, named: [] as NotDoneOfJob[] };
   readonly #withMissedRuns = new Set<JobName>();
   readonly #runs = new Map<RunStatus, LatestRuns>();
 
@@ -326,7 +326,7 @@ class ReportBuilder {
       incompleteJobs: this.incompleteJobs,
       partlyDone: this.#partlyDone,
       jobsWithMissedRuns: this.#withMissedRuns.size,
-      unrepeated: this.#unrepeated,
+      notDone: this.#notDone,
     };
   }
 
@@ -337,17 +337,17 @@ class ReportBuilder {
     job: OwnedJob | undefined,
     ranges: readonly OutcomeRange[],
     answers: JobOutcomes,
-    { total, latest: unrepeated }: OwedWork,
+    { total, latest: notDone }: OwedWork,
   ): void {
     const owner = job?.owner ?? '';
     const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
-    this.#unrepeated.total += total;
-    this.#unrepeated.jobs += Number(total > 0);
-    const latestMs = unrepeated.at(-1)?.atMs;
-    if (latestMs !== undefined && this.#unrepeated.named.length < NAMED_JOBS)
-      this.#unrepeated.named.push({ job: name, runs: total, latestMs });
-    const parts = missedPartsOf(unrepeated, successes);
+    this.#notDone.total += total;
+    this.#notDone.jobs += Number(total > 0);
+    const latestMs = notDone.at(-1)?.atMs;
+    if (latestMs !== undefined && this.#notDone.named.length < NAMED_JOBS)
+      this.#notDone.named.push({ job: name, runs: total, latestMs });
+    const parts = missedPartsOf(notDone, successes);
     this.#partlyDone += parts.length;
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
@@ -378,7 +378,7 @@ class ReportBuilder {
       this.#list(
         { job: name, owner, result, reason: reasonOf(range), obstacle, runStamp: range.runStamp },
         range,
-        this.#repeatedTimes(range, repetitions, unrepeated),
+        this.#repeatedTimes(range, repetitions, notDone),
         result === 'succeeded' ? parts : [],
       );
     }
@@ -414,7 +414,7 @@ class ReportBuilder {
   #repeatedTimes(
     range: OutcomeRange,
     repetitions: readonly OutcomeRange[],
-    unrepeated: readonly UnrepeatedRun[],
+    notDone: readonly NotDoneRun[],
   ): ReadonlySet<WallMs> {
     const result = reportedOutcomeOf(range);
     const isUndone = isFailedResult(result) || result === 'missed';
@@ -427,7 +427,7 @@ class ReportBuilder {
       repetitions.filter(isOwn).flatMap((one) => [...timesIn(one, period)].filter((atMs) => includesTime(range, atMs))),
     );
     // The work may have failed again afterwards.
-    if (times.size > 0) for (const run of unrepeated) if (isOwn(run)) times.delete(run.atMs);
+    if (times.size > 0) for (const run of notDone) if (isOwn(run)) times.delete(run.atMs);
     return times;
   }
 
@@ -436,7 +436,7 @@ class ReportBuilder {
     run: Omit<ReportedRun, 'atMs' | 'status' | 'missingNodes'>,
     range: OutcomeRange,
     repeated: ReadonlySet<WallMs>,
-    parts: readonly UnrepeatedRun[],
+    parts: readonly NotDoneRun[],
   ): void {
     const missingAt = (atMs: WallMs) => parts.find((part) => part.atMs === atMs)?.nodes;
     const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
@@ -472,11 +472,8 @@ class ReportBuilder {
 }
 
 /** Returns the work that is only missing on some nodes, while its run has succeeded on the others. */
-const missedPartsOf = (
-  unrepeated: readonly UnrepeatedRun[],
-  successes: readonly OutcomeRange[],
-): readonly UnrepeatedRun[] =>
-  unrepeated.filter(({ nodes, atMs }) => nodes !== undefined && successes.some((range) => includesTime(range, atMs)));
+const missedPartsOf = (notDone: readonly NotDoneRun[], successes: readonly OutcomeRange[]): readonly NotDoneRun[] =>
+  notDone.filter(({ nodes, atMs }) => nodes !== undefined && successes.some((range) => includesTime(range, atMs)));
 
 /** The failed and missed runs of a job. */
 class Trouble {

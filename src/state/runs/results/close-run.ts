@@ -13,10 +13,10 @@ import type { ChildStart } from '../chains/apply-after.ts';
 import { type NewRun, type StartRequest, startedByParents } from '../entrance/requests.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { isPart, planKeyOf } from '../launch/purposes.ts';
+import { addNotDone } from '../not-done/not-done-ledger.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
 import type { EndedRun, Run, RunRef, RunResult } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
-import { addUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
 import { longestRowOf } from './job-health.ts';
@@ -95,8 +95,8 @@ const correctionOf = (before: Run, { result, succeeded }: EndedRun) =>
 /** If the run of a blocked child doesn't take place now either, a rerun can start it without its parents. */
 function detachFromParents(ledger: Ledger, { job, purpose, follows }: ChildStart): void {
   const child = ledger.job(job);
-  const listed = child && findUnrepeated(ledger.runs.reads, child, purpose);
-  if (listed?.blockedBy !== undefined) addUnrepeated(ledger, { ...listed, blockedBy: [], follows });
+  const listed = child && findNotDone(ledger.runs.reads, child, purpose);
+  if (listed?.blockedBy !== undefined) addNotDone(ledger, { ...listed, blockedBy: [], follows });
 }
 
 function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<Change, { type: 'launchEnded' }> {

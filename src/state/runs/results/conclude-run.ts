@@ -26,22 +26,22 @@ import {
   sourceOf,
   wholeOf,
 } from '../launch/purposes.ts';
+import { recordOfDueTimes } from '../not-done/due-times.ts';
+import { needsEachNode, onlyNodeOf } from '../not-done/each-node.ts';
+import { laterWorkIn } from '../not-done/later-work.ts';
+import { eachCounts, isBeforeSuccess, needsOnlyLatest } from '../not-done/latest-only.ts';
+import { addNotDone, countUnlisted, takeNotDone } from '../not-done/not-done-ledger.ts';
+import { findNotDone, mayBeCounted, visitListsFrom } from '../not-done/not-done-reads.ts';
+import { isBesideUndoneWork } from '../not-done/overridden-params.ts';
+import { notDoneOf } from '../not-done/record-of-run.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
+import { settleEarlierParts, settleOtherWork } from '../not-done/settle-work.ts';
 import { planSettled } from '../planned/plan-events.ts';
 import { isNotDone } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { because } from '../reasons/reasons.ts';
 import type { EndedRun, Run, RunPurpose, RunResult } from '../records.ts';
 import { isRepetition, isTrialRun } from '../runs.ts';
-import { recordOfDueTimes } from '../unrepeated/due-times.ts';
-import { needsEachNode, onlyNodeOf } from '../unrepeated/each-node.ts';
-import { laterWorkIn } from '../unrepeated/later-work.ts';
-import { eachCounts, isBeforeSuccess, needsOnlyLatest } from '../unrepeated/latest-only.ts';
-import { isBesideUndoneWork } from '../unrepeated/overridden-params.ts';
-import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { settleEarlierParts, settleOtherWork } from '../unrepeated/settle-work.ts';
-import { addUnrepeated, countUnlisted, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, mayBeCounted, visitListsFrom } from '../unrepeated/unrepeated-reads.ts';
 import { excuseWork, recordDecision, recordOmission } from '../verdict/decisions.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
 import { noteLastSuccess, withdrawSuccess } from './last-success.ts';
@@ -66,7 +66,7 @@ interface Ended {
   readonly run: EndedRun;
   readonly purpose: RunPurpose;
   /** The record of the same work in the list of what is not done. */
-  readonly listed: UnrepeatedRun | undefined;
+  readonly listed: NotDoneRun | undefined;
   /** The run as it was recorded, if a late report has corrected its result. */
   readonly lost: Run | undefined;
   readonly stop: WorkEnd['stop'];
@@ -119,7 +119,7 @@ export function concludeRun(
   const given = purposeOf(run);
   if (job === undefined || given === null) return [];
   const purpose = lost === undefined ? given : belated(given);
-  const listed = findUnrepeated(ledger.runs.reads, job, purpose);
+  const listed = findNotDone(ledger.runs.reads, job, purpose);
   const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfOwedWork(ledger, job, run) };
   const outcome = conclude(ledger, ended);
   if (run.result === 'succeeded') noteLastSuccess(ledger, job, run);
@@ -127,7 +127,7 @@ export function concludeRun(
   countReplacements(ledger, ended);
   noteDecision(ledger, ended, outcome);
   const current = ledger.job(run.job);
-  if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
+  if (current?.notDone != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
   settleEarlierParts(ledger, job, run, purpose);
   if (job.latestOnly === false && isUpgradingFrom013(ledger)) listSkipsBehind(ledger, ended, out);
   copyRepairedParts(ledger, job, run);
@@ -315,7 +315,7 @@ function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result
   // A backfill of earlier days must not pause today's schedule.
   const isLatest = purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0);
   // A step has no due times of its own, so only its list shows that a later cycle has begun.
-  const laterMs = job.parentJob !== '' ? (job.unrepeated?.latestMs ?? 0) : 0;
+  const laterMs = job.parentJob !== '' ? (job.notDone?.latestMs ?? 0) : 0;
   const extendsRow =
     isLatest || !isForPast({ ...job, highWaterMs: wallMs(Math.max(job.highWaterMs, laterMs)) }, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
@@ -332,7 +332,7 @@ function noteCorrectedFailure(ledger: Ledger, ended: Ended): void {
 /** The children have already started after the supposed success, so a rerun must not start them again. */
 function listOverturned(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
   const nodes = run.failedNodes;
-  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), ...(nodes && { nodes }), wasDone: true });
+  addNotDone(ledger, { ...notDoneOf(run, purpose, nowMs), ...(nodes && { nodes }), wasDone: true });
 }
 
 /** Absent nodes don't block the children, so these have run when the parts are repeated. */
@@ -342,10 +342,7 @@ function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): v
   const nodes = run.absentNodes.filter((node) => !later.hasSucceededOn(node));
   if (nodes.length === 0) return;
   const reason = reasonOfParts(run, nodes, absenceOf(ledger, nodes[0]));
-  addUnrepeated(
-    ledger,
-    withParentParts(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason, nodes, wasDone: true }),
-  );
+  addNotDone(ledger, withParentParts(ledger, { ...notDoneOf(run, purpose, nowMs), reason, nodes, wasDone: true }));
 }
 
 export function isAbandoned(job: JobRecord, run: Run): boolean {
@@ -357,18 +354,18 @@ export function isAbandoned(job: JobRecord, run: Run): boolean {
 }
 
 /** Stores on which nodes listed work is still missing. */
-function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<UnrepeatedRun>): void {
+function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<NotDoneRun>): void {
   const nodes = missingNodes(run, purpose, listed);
   if (listed !== undefined)
-    addUnrepeated(ledger, withParentParts(ledger, { ...listed, ...changes, ...(nodes && { nodes }) }));
+    addNotDone(ledger, withParentParts(ledger, { ...listed, ...changes, ...(nodes && { nodes }) }));
 }
 
 /** The nodes that have succeeded before the stop have done their part. */
 function keepRemainingNodes(ledger: Ledger, { run, listed }: Ended): void {
-  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  const successes = ledger.runs.attemptsOfRun(run).filter(hasSucceeded);
   const done = new Set(successes.map(({ node }) => node));
   const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
-  if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, withParentParts(ledger, { ...listed, nodes }));
+  if (listed !== undefined && nodes.length > 0) addNotDone(ledger, withParentParts(ledger, { ...listed, nodes }));
 }
 
 function listWork(ledger: Ledger, ended: Ended): void {
@@ -380,11 +377,11 @@ function listWork(ledger: Ledger, ended: Ended): void {
   const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
   // If a user has limited this run to one node, a rerun must still reach the others.
   const keepsInput = listed !== undefined && isPart(purpose);
-  const { input: own, ...unrepeated } = unrepeatedOf(run, purpose, nowMs);
+  const { input: own, ...notDone } = notDoneOf(run, purpose, nowMs);
   const input = keepsInput ? listed.input : own;
   const onlyNode = nodes === undefined ? onlyNodeOf(ledger, job, run) : undefined;
-  addUnrepeated(ledger, {
-    ...unrepeated,
+  addNotDone(ledger, {
+    ...notDone,
     ...(input && { input }),
     ...(run.result === 'replaced' && { state: 'failed', reason: because('cut_short') }),
     ...(run.result === 'stopped' && { state: 'failed', reason: because('stopped_unfinished') }),
@@ -416,7 +413,7 @@ function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ende
 /** A job can owe a million planned runs, so this only reads the later ones, and no more than can be in its row of failures. */
 function countLaterFailures({ runs }: Ledger, { name, failuresInRow }: JobRecord, { forMs }: RunPurpose): number {
   let count = 0;
-  const add = ({ state, purpose }: UnrepeatedRun): boolean => {
+  const add = ({ state, purpose }: NotDoneRun): boolean => {
     if (state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs) count += 1;
     return count < failuresInRow;
   };
@@ -428,7 +425,7 @@ function countLaterFailures({ runs }: Ledger, { name, failuresInRow }: JobRecord
 function missingNodes(
   run: EndedRun,
   purpose: RunPurpose,
-  listed: UnrepeatedRun | undefined,
+  listed: NotDoneRun | undefined,
 ): readonly NodeName[] | undefined {
   if (!isPart(purpose)) return run.failedNodes;
   const { nodes } = purpose;
@@ -438,8 +435,8 @@ function missingNodes(
 }
 
 function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
-  if (job.unrepeated === null) return;
-  const taken = takeUnrepeated(ledger, job.name, purpose);
+  if (job.notDone === null) return;
+  const taken = takeNotDone(ledger, job.name, purpose);
   if (taken?.wasDone === true) partsEnded(ledger, job, purpose, 'done');
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
@@ -455,13 +452,13 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
 /** Lists runs that should have begun and didn't. The children of their job are then blocked. */
 export function concludeAbsence(
   ledger: Ledger,
-  run: Omit<UnrepeatedRun, 'state'> & { readonly reason: Reason },
+  run: Omit<NotDoneRun, 'state'> & { readonly reason: Reason },
   out: Change[],
 ): void {
   const job = ledger.job(run.job);
   const { purpose, reason, laterMs, recordedMs: endedAtMs } = run;
   if (job === undefined || !isNotDone(reason)) return;
-  addUnrepeated(ledger, { ...run, state: 'missed' });
+  addNotDone(ledger, { ...run, state: 'missed' });
   if (job.dependentJobs !== null)
     passOn(ledger, job, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs, laterMs }, out);
 }
@@ -469,7 +466,7 @@ export function concludeAbsence(
 /** Lists due times that no leader has launched. `nextMs`: the due time after them. */
 export function concludeMissed(
   ledger: Ledger,
-  of: Pick<UnrepeatedRun, 'job' | 'recordedMs'> & { readonly reason: Reason },
+  of: Pick<NotDoneRun, 'job' | 'recordedMs'> & { readonly reason: Reason },
   due: DueTimes,
   { nextMs, gapBeforeMs }: { readonly nextMs: number; readonly gapBeforeMs?: number | undefined },
   out: Change[],

@@ -4,11 +4,11 @@ import { absenceOf } from '../../nodes/absence.ts';
 import { planEnded } from '../planned/plan-events.ts';
 import { repetitionEnded } from '../planned/plan-repetitions.ts';
 import { withTries } from '../planned/plan-tries.ts';
-import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
+import type { AttemptRecord, EndedRun, Run } from '../records.ts';
 import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-results.ts';
 
 /** Stores the result of a run, or corrects it after the `late` report of an attempt. */
-export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
+export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: AttemptRecord): EndedRun {
   const { runs } = ledger;
   const counted = withFailedNodes(ledger, withAbsentNodes(ledger, withMissedNodes(open)), late);
   const run = withTries(ledger, withResult(counted, atMs));
@@ -37,7 +37,7 @@ function withAbsentNodes(ledger: Ledger, run: Run): Run {
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */
-function withFailedNodes(ledger: Ledger, run: Run, late: ExecutionRecord | undefined): Run {
+function withFailedNodes(ledger: Ledger, run: Run, late: AttemptRecord | undefined): Run {
   if (run.failed === 0 && run.failedNodes === undefined) return run;
   const { failedNodes: known = [], ...rest } = run;
   if (run.failed === 0) return rest;
@@ -46,7 +46,7 @@ function withFailedNodes(ledger: Ledger, run: Run, late: ExecutionRecord | undef
   // After a broken network, a thousand nodes report late. Each of them only changes its own entry.
   if (late !== undefined && known.includes(late.node))
     return hasSucceeded(late) ? { ...rest, failedNodes: known.filter((node) => node !== late.node) } : run;
-  const last = lastAttempts(ledger.runs.executionsOf(run));
+  const last = lastAttempts(ledger.runs.attemptsOfRun(run));
   const nodes = new Set([...known, ...absentNodes, ...last.map(({ node }) => node)]);
   for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);
   return { ...rest, failedNodes: [...nodes].sort() };

@@ -2,7 +2,7 @@ import { compareInstants, type Instant, instantOfNs } from '../../../common/unit
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { FinishItem } from '../command-fields.ts';
-import type { ExecutionRecord } from '../records.ts';
+import type { AttemptRecord } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { isForPast } from './job-health.ts';
 
@@ -10,7 +10,7 @@ import { isForPast } from './job-health.ts';
 export function countResult(
   ledger: Ledger,
   job: JobRecord,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   item: FinishItem,
 ): Partial<Progress> {
   if (item.outcome === 'success') return successOf(ledger, job, record, item);
@@ -22,7 +22,7 @@ export function countResult(
 function successOf(
   ledger: Ledger,
   job: JobRecord,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   { finishedAtNs }: FinishItem,
 ): Pick<JobRecord, 'successCount' | 'lastSuccess'> {
   const purpose = record.cause === 'schedule' ? undefined : ledger.runs.get(record)?.purpose;

@@ -3,8 +3,8 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { defaultInput } from '../launch/launch-rules.ts';
 import { isBelated, isPart, purposeOf, sourceOf } from '../launch/purposes.ts';
+import { textOfParams } from '../not-done/overridden-params.ts';
 import type { Run } from '../records.ts';
-import { textOfParams } from '../unrepeated/overridden-params.ts';
 import { reaches } from './job-health.ts';
 
 /* `${run.last_success}`: a job that works on the period from this time to its own leaves no gap, and does nothing twice. */

@@ -1,36 +1,36 @@
-import { executionId, type NodeName, type WallMs } from '../../../common/units.ts';
+import { attemptIdOf, type NodeName, type WallMs } from '../../../common/units.ts';
 import { firstResultOf } from '../attempts/attempt-state.ts';
 import { hadNoResult } from '../attempts/ending-rows.ts';
 import { isNotDone } from '../reasons/reason-rows.ts';
 import { because, type Reason, reasonOfAbsence } from '../reasons/reasons.ts';
-import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from '../records.ts';
+import type { AttemptRecord, DueOutcome, EndedRun, endedStatuses, Run, RunResult, StopReason } from '../records.ts';
 
-export const hasSucceeded = ({ state }: Pick<ExecutionRecord, 'state'>): boolean => state.result === 'success';
+export const hasSucceeded = ({ state }: Pick<AttemptRecord, 'state'>): boolean => state.result === 'success';
 
-/** The results of single executions by which lists can be filtered. */
+/** The results of single attempts by which lists can be filtered. */
 export const endStates = ['succeeded', 'failed', 'lost'] as const;
 export type EndState = (typeof endStates)[number];
 
-/** Returns the result of an execution. Null if it hasn't ended, or is hidden. */
-export function endStateOf(execution: Pick<ExecutionRecord, 'state' | 'wiped' | 'ending'>): EndState | null {
-  const { state, wiped, ending } = execution;
+/** Returns the result of an attempt. Null if it hasn't ended, or is hidden. */
+export function endStateOf(attempt: Pick<AttemptRecord, 'state' | 'wiped' | 'ending'>): EndState | null {
+  const { state, wiped, ending } = attempt;
   if (state.result === 'running' || wiped) return null;
   // Earlier releases have stored a late failure without its ending, and the timeline lists it as lost.
   const isOnlyLoss =
-    firstResultOf(execution) === 'lost' && (ending === undefined || ending.code === 'lost' || hadNoResult(execution));
-  return isOnlyLoss && !hasSucceeded(execution) ? 'lost' : knownResultOf(execution);
+    firstResultOf(attempt) === 'lost' && (ending === undefined || ending.code === 'lost' || hadNoResult(attempt));
+  return isOnlyLoss && !hasSucceeded(attempt) ? 'lost' : knownResultOf(attempt);
 }
 
-export function knownResultOf({ state }: Pick<ExecutionRecord, 'state'>): EndState {
+export function knownResultOf({ state }: Pick<AttemptRecord, 'state'>): EndState {
   if (state.result === 'success') return 'succeeded';
   return state.result === 'lost' ? 'lost' : 'failed';
 }
 
-/** Whether the node has returned with an execution that is recorded as lost, and hasn't reported its end. */
-export const isRunningAgain = ({ state }: Pick<ExecutionRecord, 'state'>): boolean =>
+/** Whether the node has returned with an attempt that is recorded as lost, and hasn't reported its end. */
+export const isRunningAgain = ({ state }: Pick<AttemptRecord, 'state'>): boolean =>
   state.type === 'lost' && state.runningAtMs !== undefined;
 
-export const isStoppable = (attempt: Pick<ExecutionRecord, 'state'>): boolean =>
+export const isStoppable = (attempt: Pick<AttemptRecord, 'state'>): boolean =>
   attempt.state.result === 'running' || isRunningAgain(attempt);
 
 /**
@@ -57,7 +57,7 @@ function decide({ succeeded, failed, lost, stop, reason, plan, ownFailures = 0 }
 }
 
 /** Returns the new counters of a run after its last attempt on a node has ended. */
-export function countNode(run: Run, last: Pick<ExecutionRecord, 'state' | 'stop' | 'attempt' | 'hadNothingToDo'>): Run {
+export function countNode(run: Run, last: Pick<AttemptRecord, 'state' | 'stop' | 'attempt' | 'hadNothingToDo'>): Run {
   const pending = run.pending - 1;
   // A retry only takes place after a failure.
   const own = last.stop === null || last.attempt > 1 ? { ownFailures: (run.ownFailures ?? 0) + 1 } : {};
@@ -79,7 +79,7 @@ export function uncountNode(run: Run, last: Parameters<typeof countNode>[1]): Ru
 }
 
 /** Returns the new counters of a run after a node that counted as lost has reported a success. */
-export const countLateSuccess = (run: Run, { stop, attempt, hadNothingToDo }: ExecutionRecord): Run => ({
+export const countLateSuccess = (run: Run, { stop, attempt, hadNothingToDo }: AttemptRecord): Run => ({
   ...run,
   ...(hadNothingToDo && { idle: (run.idle ?? 0) + 1 }),
   ...(run.ownFailures && (stop === null || attempt > 1) && { ownFailures: run.ownFailures - 1 }),
@@ -124,12 +124,12 @@ export function statusOfResult(result: RunResult): (typeof endedStatuses)[number
 }
 
 /** Returns the attempt that counts for each part of a run: the last one, unless an earlier one has reported a success. */
-export function lastAttempts<One extends Pick<ExecutionRecord, 'stamp' | 'node' | 'repeats' | 'isSurplus'>>(
-  executions: readonly One[],
+export function lastAttempts<One extends Pick<AttemptRecord, 'stamp' | 'node' | 'repeats' | 'isSurplus'>>(
+  attempts: readonly One[],
 ): readonly One[] {
-  if (executions.length < 2) return executions;
-  const counting = executions.filter(({ isSurplus }) => isSurplus !== true);
+  if (attempts.length < 2) return attempts;
+  const counting = attempts.filter(({ isSurplus }) => isSurplus !== true);
   if (counting.every(({ repeats }) => repeats === undefined)) return counting;
   const repeated = new Set(counting.map(({ repeats }) => repeats));
-  return counting.filter(({ stamp, node }) => !repeated.has(executionId(stamp, node)));
+  return counting.filter(({ stamp, node }) => !repeated.has(attemptIdOf(stamp, node)));
 }

@@ -1,4 +1,4 @@
-import { executionId, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { attemptIdOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { endOfHours } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -11,7 +11,7 @@ import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { hasHadLastAttempt } from '../planned/plan-events.ts';
 import { because } from '../reasons/reasons.ts';
-import type { ExecutionRecord, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, UnplacedWork } from '../records.ts';
 import { retryAt, retryPauseMs } from './retry-pauses.ts';
 
 export const limits = {
@@ -26,7 +26,7 @@ export const limits = {
 export function nextAttempt(
   ledger: Ledger,
   job: JobRecord,
-  ended: ExecutionRecord,
+  ended: AttemptRecord,
   item: FinishItem,
   nowNs: WallNs,
 ): UnplacedWork | null {
@@ -52,12 +52,12 @@ export function nextAttempt(
     dueAtMs,
     node: reason === 'retry' || needsLostNode(ledger, job, ended) ? ended.node : (ended.input?.node ?? null),
     waits: null,
-    repeats: executionId(ended.stamp, ended.node),
+    repeats: attemptIdOf(ended.stamp, ended.node),
   };
 }
 
 /** People are told now, and not when the retry would be due. That of a planned run waits for the next opening instead. */
-function endsWithHours({ runs }: Ledger, ended: ExecutionRecord, retryAtMs: WallMs): boolean {
+function endsWithHours({ runs }: Ledger, ended: AttemptRecord, retryAtMs: WallMs): boolean {
   const run = runs.open(ended);
   if (run?.closing === undefined || retryAtMs < run.closing.atMs || planKeyOf(run) !== undefined) return false;
   runs.put({ ...run, reason: run.reason ?? because('not_retried', run.closing.localTime) });
@@ -65,19 +65,19 @@ function endsWithHours({ runs }: Ledger, ended: ExecutionRecord, retryAtMs: Wall
 }
 
 /** Whether only the node that has lost an attempt can repeat it. */
-function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
+function needsLostNode(ledger: Ledger, job: JobRecord, lost: AttemptRecord): boolean {
   return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
 }
 
 /** An application that never reports must not be called for ever without an alarm. */
-function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
+function repeatsLoss({ onLost, retries }: JobRecord, lost: AttemptRecord): boolean {
   return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
 }
 
 /** Returns when the retry of an attempt is due that no node has reported on. */
 export function retryTimeOf(
   job: JobRecord | undefined,
-  { attempt, startedAtNs, finishedAtNs }: Pick<ExecutionRecord, 'attempt' | 'startedAtNs' | 'finishedAtNs'>,
+  { attempt, startedAtNs, finishedAtNs }: Pick<AttemptRecord, 'attempt' | 'startedAtNs' | 'finishedAtNs'>,
   nowNs: WallNs,
 ): WallMs {
   const pauses = retryPauses(job?.retry ?? null);

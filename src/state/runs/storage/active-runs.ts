@@ -9,9 +9,9 @@ import { isRerunActive } from '../../reruns/reruns.ts';
 import { stepsPrefix } from '../../reruns/step-keys.ts';
 import { runLimits } from '../limits.ts';
 import { jobsWithSleepers, nextRetries, sleepingAttempts } from '../planned/plan-lists.ts';
-import type { ExecutionRecord, RunRef, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, RunRef, UnplacedWork } from '../records.ts';
 
-/** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
+/** Number of jobs whose running and waiting attempts are read in one slice, which takes a few milliseconds. */
 export const JOBS_PER_SLICE = 100;
 /** Maximum number of job names that are listed for each node. */
 const JOBS_PER_NODE = 5;
@@ -23,14 +23,14 @@ interface NodeLoad {
 }
 
 export interface Running {
-  /** The running executions, most recent first. */
-  readonly executions: readonly ExecutionRecord[];
+  /** The running attempts, most recent first. */
+  readonly executions: readonly AttemptRecord[];
   /** The load of each node. */
   readonly loads: ReadonlyMap<NodeName, NodeLoad>;
 }
 
 export function* readRunning(state: StateReads): TimeSliced<Running> {
-  const executions: ExecutionRecord[] = [];
+  const attempts: AttemptRecord[] = [];
   const loads = new Map<NodeName, { running: number; jobs: readonly JobName[] }>();
   for (const runs of openRunsInSlices(state)) {
     if (runs === null) {
@@ -39,7 +39,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
     }
     for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
       if (record.state.result !== 'running') continue;
-      executions.push(record);
+      attempts.push(record);
       if (record.state.type === 'awaited') continue;
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
@@ -48,7 +48,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
       if (!load.jobs.includes(record.job)) load.jobs = [...load.jobs, record.job].sort().slice(0, JOBS_PER_NODE);
     }
   }
-  return { executions: latestFirst(executions), loads };
+  return { executions: latestFirst(attempts), loads };
 }
 
 /** Yields the unfinished runs page by page, latest first. Between two pages, yields null, so that the caller can pause. */
@@ -64,7 +64,7 @@ export function* openRunsInSlices(
   }
 }
 
-/** Number of waiting executions that are read in one slice. */
+/** Number of waiting attempts that are read in one slice. */
 const WORK_PER_SLICE = 500;
 
 export function* readWaiting(state: Pick<StateReads, 'scan'>): TimeSliced<readonly UnplacedWork[]> {
@@ -131,7 +131,7 @@ export function* readBusyJobs(state: StateReads): TimeSliced<ReadonlySet<JobName
   return jobs;
 }
 
-export const latestFirst = (records: readonly ExecutionRecord[]): readonly ExecutionRecord[] =>
+export const latestFirst = (records: readonly AttemptRecord[]): readonly AttemptRecord[] =>
   records.toSorted((a, b) => (a.stamp > b.stamp ? -1 : Number(a.stamp < b.stamp)));
 
 export const inOrder = (work: readonly UnplacedWork[]): readonly UnplacedWork[] =>

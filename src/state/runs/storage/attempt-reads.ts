@@ -1,24 +1,24 @@
 import type { JobName, NodeName, Stamp } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { type ExecutionRecord, executionKey, keyOfRun, type Run, startedRuns } from '../records.ts';
+import { type AttemptRecord, keyOfAttempt, keyOfRun, type Run, startedRuns } from '../records.ts';
 
-/** Receives an execution and, if it is stored in the record of its run, that record. Returns false to stop. */
-export type VisitExecution = (record: ExecutionRecord, run?: Run) => boolean;
+/** Receives an attempt and, if it is stored in the record of its run, that record. Returns false to stop. */
+export type VisitAttempt = (record: AttemptRecord, run?: Run) => boolean;
 
 type Scans = Pick<TableReader, 'scan'>;
 
-export const isEarlier = (a: ExecutionRecord, b: ExecutionRecord): boolean =>
+export const isEarlier = (a: AttemptRecord, b: AttemptRecord): boolean =>
   a.stamp === b.stamp ? compareBytewise(a.node, b.node) < 0 : a.stamp < b.stamp;
 
 /** Number of attempts that are read ahead. */
 export const ATTEMPTS_PER_READ = 64;
 
-function* separateAttempts(reads: Scans, job: JobName): Generator<ExecutionRecord, undefined> {
+function* separateAttempts(reads: Scans, job: JobName): Generator<AttemptRecord, undefined> {
   for (let from: string | null = `${job}\0`; from !== null; ) {
-    const [page, first]: [ExecutionRecord[], string] = [[], from];
+    const [page, first]: [AttemptRecord[], string] = [[], from];
     from = null;
-    const add = (key: string, record: ExecutionRecord): boolean => {
+    const add = (key: string, record: AttemptRecord): boolean => {
       if (page.length === ATTEMPTS_PER_READ) from = key;
       return from === null && page.push(record) > 0;
     };
@@ -27,12 +27,12 @@ function* separateAttempts(reads: Scans, job: JobName): Generator<ExecutionRecor
   }
 }
 
-/** Visits the executions of a job, sorted by stamp and then by node. */
-export function visitExecutions(reads: Scans, job: JobName, visit: VisitExecution): void {
+/** Visits the attempts of a job, sorted by stamp and then by node. */
+export function visitAttemptsOfJob(reads: Scans, job: JobName, visit: VisitAttempt): void {
   const separate = separateAttempts(reads, job);
   let next = separate.next().value;
   let isWanted = true;
-  const visitSeparate = (isDue: (record: ExecutionRecord) => boolean): boolean => {
+  const visitSeparate = (isDue: (record: AttemptRecord) => boolean): boolean => {
     for (; isWanted && next !== undefined && isDue(next); next = separate.next().value) isWanted = visit(next);
     return isWanted;
   };
@@ -45,11 +45,11 @@ export function visitExecutions(reads: Scans, job: JobName, visit: VisitExecutio
 }
 
 /** Visits the attempts of a run that aren't in its record, until `visit` returns false. */
-export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitExecution): void {
+export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitAttempt): void {
   const { job, runStamp, attempts, more } = run;
   if (more === undefined) return;
   let left = more.count;
-  const visitOwn = (_: string, record: ExecutionRecord): boolean => {
+  const visitOwn = (_: string, record: AttemptRecord): boolean => {
     // While a job is converted, the table still has the first attempts that are now part of the run.
     const isInRun = record.stamp === runStamp && attempts.some(({ node }) => node === record.node);
     if (record.runStamp !== runStamp || isInRun) return record.stamp <= more.lastStamp;
@@ -60,7 +60,7 @@ export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitExecut
 }
 
 /** Returns all stored attempts of a run, sorted by stamp and then by node. */
-export function attemptsOf(reads: Scans, run: Run): readonly ExecutionRecord[] {
+export function attemptsOf(reads: Scans, run: Run): readonly AttemptRecord[] {
   if (run.more === undefined) return run.attempts;
   const all = [...run.attempts];
   visitSeparateAttempts(reads, run, (record) => {
@@ -76,6 +76,6 @@ export const findAttempt = (
   job: JobName,
   at: Stamp,
   node: NodeName,
-): ExecutionRecord | undefined =>
+): AttemptRecord | undefined =>
   reads.get('runs', keyOfRun(job, at))?.attempts.find((attempt) => attempt.node === node) ??
-  reads.get('attempts', executionKey(job, at, node));
+  reads.get('attempts', keyOfAttempt(job, at, node));

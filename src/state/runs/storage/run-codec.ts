@@ -16,16 +16,16 @@ import {
   wrong,
 } from '../../../encoding/shapes.ts';
 import { encodeFields, fields, openFields, type RecordCodec } from '../../machine/table-row.ts';
+import { resultDetails } from '../attempts/attempt-result.ts';
 import { type AttemptState, firstResultOf, plainStates } from '../attempts/attempt-state.ts';
-import { resultDetails } from '../attempts/execution-result.ts';
 import { outsideProgress } from '../attempts/outside-progress.ts';
 import {
+  type AttemptRecord,
   absenceFields,
+  attemptStateNames,
   causes,
   type DueOutcome,
   dueOutcomes,
-  type ExecutionRecord,
-  executionStates,
   type Run,
   rareRunFields,
   type StoredState,
@@ -89,7 +89,7 @@ function withoutStoredState<Stored extends StateTail>(stored: Stored): Omit<Stor
   return rest;
 }
 
-const attemptShape: Shape<ExecutionRecord> = {
+const attemptShape: Shape<AttemptRecord> = {
   write: (attempt, here) => storedAttempt.write({ ...attempt, ...storedStateOf(attempt.state) }, here),
   read(plain, here) {
     // Each copy of the fields takes about as long as decoding them.
@@ -98,7 +98,7 @@ const attemptShape: Shape<ExecutionRecord> = {
   },
 };
 
-export const executionCodec: RecordCodec<ExecutionRecord> = fields(attemptShape);
+export const attemptCodec: RecordCodec<AttemptRecord> = fields(attemptShape);
 
 /** The fields of an attempt that differ from those of its run, and that not all attempts have. The usual ones come first. */
 const attemptTail = record({
@@ -127,18 +127,18 @@ const runTail = record(rareRunFields);
 /** Most attempts have no field of their state in the tail, and are written and read without a copy. */
 const isPlain = (state: AttemptState): boolean => state === plainStates[state.result];
 
-function tailOf(attempt: ExecutionRecord): Static<typeof attemptTail> {
+function tailOf(attempt: AttemptRecord): Static<typeof attemptTail> {
   if (isPlain(attempt.state)) return attempt;
   const { late, ...stored } = storedStateOf(attempt.state);
   return { ...attempt, ...stored, ...(late && { late }) };
 }
 
-const plainAttempt = (attempt: ExecutionRecord): Plain => [
+const plainAttempt = (attempt: AttemptRecord): Plain => [
   attempt.node,
   attempt.epoch,
   attempt.startedAtNs,
   attempt.finishedAtNs,
-  executionStates.indexOf(firstResultOf(attempt)),
+  attemptStateNames.indexOf(firstResultOf(attempt)),
   attempt.outputBytes,
   attemptTail.write(tailOf(attempt), ''),
 ];
@@ -164,7 +164,7 @@ const choice = <Choice>(reader: FieldReader, choices: readonly Choice[]): Choice
 
 export function decodeRun(bytes: Uint8Array): Run {
   const reader = openFields(bytes, 'run');
-  const attempts: ExecutionRecord[] = [];
+  const attempts: AttemptRecord[] = [];
   const run: Run = {
     job: jobName(reader.string()),
     runStamp: stamp(reader.bigint()),
@@ -232,12 +232,12 @@ export function peekScheduledResult(bytes: Uint8Array): ScheduledResult | null {
 function readAttempt(
   reader: FieldReader,
   { job, runStamp, scheduledAtMs, cause, input, startedBy, heldUntilMs }: Run,
-): ExecutionRecord {
+): AttemptRecord {
   const node = nodeName(reader.string());
   const nodeEpoch = epoch(reader.number());
   const startedAtNs = wallNs(reader.bigint());
   const finishedAtNs = wallNs(reader.bigint());
-  const outcome = choice(reader, executionStates);
+  const outcome = choice(reader, attemptStateNames);
   const outputBytes = reader.number();
   const tail = attemptTail.read(reader.plain(), '');
   const state = stateOfStored(outcome, tail);

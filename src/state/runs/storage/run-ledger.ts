@@ -14,9 +14,9 @@ import { planLeftJob } from '../planned/plan-events.ts';
 import { PlanLedger } from '../planned/plan-ledger.ts';
 import { hasBegun, isApart, isOpenRun } from '../planned/planned-record.ts';
 import {
+  type AttemptRecord,
   absentRuns,
-  type ExecutionRecord,
-  executionKey,
+  keyOfAttempt,
   keyOfRun,
   outputKey,
   type Run,
@@ -29,8 +29,8 @@ import {
   attemptsOf,
   findAttempt,
   isEarlier,
-  type VisitExecution,
-  visitExecutions,
+  type VisitAttempt,
+  visitAttemptsOfJob,
 } from './attempt-reads.ts';
 
 export const limits = {
@@ -57,11 +57,11 @@ export class RunLedger {
   readonly plans: PlanLedger;
   readonly reads: Pick<TableReader, 'get' | 'scan'>;
   readonly #runs: OverlayTable<Run>;
-  readonly #attempts: OverlayTable<ExecutionRecord>;
+  readonly #attempts: OverlayTable<AttemptRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
   readonly #deletedMinutes: OverlayTable<readonly number[]>;
   /** The attempts of the last run on many nodes that was read. Late failures of its nodes need all of them again. */
-  #cached: { readonly run: RunRef; attempts: readonly ExecutionRecord[] } | null = null;
+  #cached: { readonly run: RunRef; attempts: readonly AttemptRecord[] } | null = null;
 
   constructor(overlay: Overlay, zoneOf: (job: JobName) => Zone = () => utcZone) {
     this.#runs = overlay.table('runs', isReadAgainSoon);
@@ -161,11 +161,11 @@ export class RunLedger {
     return this.openRuns(name, openRuns, oldestOpenRun);
   }
 
-  execution(job: JobName, at: Stamp, node: NodeName): ExecutionRecord | undefined {
+  execution(job: JobName, at: Stamp, node: NodeName): AttemptRecord | undefined {
     return findAttempt(this.reads, job, at, node);
   }
 
-  executionsOf(ref: RunRef): readonly ExecutionRecord[] {
+  attemptsOfRun(ref: RunRef): readonly AttemptRecord[] {
     const run = this.get(ref);
     if (run === undefined) return [];
     if ((run.more?.count ?? 0) < ATTEMPTS_PER_READ) return attemptsOf(this.reads, run);
@@ -178,7 +178,7 @@ export class RunLedger {
     this.#cached = null;
   }
 
-  #changeCached(record: ExecutionRecord): void {
+  #changeCached(record: AttemptRecord): void {
     const cached = this.#cached;
     if (cached === null || !isSameRun(cached.run, record)) return;
     const at = cached.attempts.findIndex(({ stamp, node }) => node === record.node && stamp === record.stamp);
@@ -186,18 +186,18 @@ export class RunLedger {
     else cached.attempts = cached.attempts.with(at, record);
   }
 
-  visitExecutions(job: JobName, visit: VisitExecution): void {
-    visitExecutions(this.reads, job, visit);
+  visitAttemptsOfJob(job: JobName, visit: VisitAttempt): void {
+    visitAttemptsOfJob(this.reads, job, visit);
   }
 
-  executions(job: JobName): readonly ExecutionRecord[] {
-    const executions: ExecutionRecord[] = [];
-    this.visitExecutions(job, (record) => executions.push(record) > 0);
-    return executions;
+  executions(job: JobName): readonly AttemptRecord[] {
+    const attempts: AttemptRecord[] = [];
+    this.visitAttemptsOfJob(job, (record) => attempts.push(record) > 0);
+    return attempts;
   }
 
   /** Adds an attempt to its run, and stores both. */
-  addExecution(run: Run, record: ExecutionRecord): void {
+  storeAttempt(run: Run, record: AttemptRecord): void {
     this.#changeCached(record);
     const { attempts, more } = run;
     if (record.stamp === run.runStamp && record.attempt === 1 && attempts.length < limits.attemptsInRun) {
@@ -206,11 +206,11 @@ export class RunLedger {
     }
     const lastStamp = more !== undefined && more.lastStamp > record.stamp ? more.lastStamp : record.stamp;
     this.put({ ...run, more: { count: (more?.count ?? 0) + 1, lastStamp } });
-    this.#attempts.put(executionKey(record.job, record.stamp, record.node), record);
+    this.#attempts.put(keyOfAttempt(record.job, record.stamp, record.node), record);
   }
 
   /** Replaces an attempt. */
-  putExecution(record: ExecutionRecord): void {
+  putAttempt(record: AttemptRecord): void {
     this.#changeCached(record);
     const run = record.stamp === record.runStamp ? this.get(record) : undefined;
     const at = run?.attempts.findIndex(({ node }) => node === record.node) ?? -1;
@@ -218,17 +218,17 @@ export class RunLedger {
       this.put({ ...run, attempts: run.attempts.with(at, record) });
       return;
     }
-    const key = executionKey(record.job, record.stamp, record.node);
+    const key = keyOfAttempt(record.job, record.stamp, record.node);
     this.#attempts.put(key, record, this.#attempts.get(key));
   }
 
-  output(record: ExecutionRecord): Uint8Array {
+  output(record: AttemptRecord): Uint8Array {
     if (record.failedProcessor !== undefined) return withheldOutput(record.failedProcessor);
     return record.shortOutput ?? plainOutput(record, this.#outputs.get(outputKey(record)));
   }
 
   /** Stores a long output. Returns the record, which contains a short one. */
-  withOutput(record: ExecutionRecord, output: Uint8Array): ExecutionRecord {
+  withOutput(record: AttemptRecord, output: Uint8Array): AttemptRecord {
     if (output.length > limits.shortOutputBytes || record.compressedBytes !== undefined)
       this.#outputs.put(outputKey(record), output);
     else if (output.length > 0) return withFields(record, { shortOutput: output });
@@ -237,18 +237,18 @@ export class RunLedger {
 
   /**
    * Deletes an attempt with its output. A run that has ended is deleted with its last attempt. `visited`: the run that
-   * `visitExecutions` has passed with it, which saves reading it again.
+   * `visitAttemptsOfJob` has passed with it, which saves reading it again.
    */
-  deleteExecution(record: ExecutionRecord, visited?: Run): void {
+  deleteAttempt(record: AttemptRecord, visited?: Run): void {
     this.deleteOutput(record);
     this.deleteWithoutOutput(record, visited);
   }
 
-  deleteOutput(record: ExecutionRecord): void {
+  deleteOutput(record: AttemptRecord): void {
     if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
   }
 
-  deleteWithoutOutput(record: ExecutionRecord, visited?: Run): void {
+  deleteWithoutOutput(record: AttemptRecord, visited?: Run): void {
     this.forgetCached();
     if (record.state.result !== 'running')
       noteDeletedAttempt(this.#deletedMinutes, record.job, wallMsOf(record.finishedAtNs));
@@ -269,7 +269,7 @@ export class RunLedger {
       this.put({ ...run, attempts });
       return;
     }
-    this.#attempts.delete(executionKey(record.job, record.stamp, record.node), record);
+    this.#attempts.delete(keyOfAttempt(record.job, record.stamp, record.node), record);
     const { more, ...rest } = run;
     this.put(more === undefined || more.count === 1 ? rest : { ...rest, more: { ...more, count: more.count - 1 } });
   }

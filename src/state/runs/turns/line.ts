@@ -111,7 +111,7 @@ export class Line {
   #isRunningOn(run: Run, node: NodeName): boolean {
     let nodes = this.#busyNodes.get(run.runStamp);
     if (nodes === undefined) {
-      const running = this.#ledger.runs.executionsOf(run).filter(({ state }) => state.result === 'running');
+      const running = this.#ledger.runs.attemptsOfRun(run).filter(({ state }) => state.result === 'running');
       nodes = new Set(running.map((attempt) => attempt.node));
       this.#busyNodes.set(run.runStamp, nodes);
     }

@@ -8,11 +8,11 @@ import { parentsOf } from '../chains/after.ts';
 import { parentRunOf } from '../chains/records.ts';
 import { readSteps, resultsOfStep } from '../chains/step-inputs.ts';
 import { currentGapMs, forDueTime, wholeOf } from '../launch/purposes.ts';
+import { addNotDone } from '../not-done/not-done-ledger.ts';
+import { findNotDone } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
 import { because } from '../reasons/reasons.ts';
 import { concludeAbsence } from '../results/conclude-run.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { addUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 
 /** Work that was due, and of which the leader has found no trace. `nodes`: set if only their parts are missing. */
 export const unaccountedWork = record({
@@ -28,7 +28,7 @@ export function applyUnaccounted(ledger: Ledger, { job: name, forMs, nodes }: Un
   // The evidence may have arrived since the leader has looked.
   if (job === undefined || job.openRuns > 0 || forMs <= job.excusedUntilMs) return;
   const work = workFor(ledger, job, forMs);
-  const listed = findUnrepeated(ledger.runs.reads, job, work.purpose);
+  const listed = findNotDone(ledger.runs.reads, job, work.purpose);
   const reason = because('unaccounted');
   const found = { ...work, job: name, atMs: forMs, recordedMs: ledger.nowMs, reason };
   const absence = skippedAt(name, forMs, reason, job.parentJob === '' ? 'schedule' : 'parent');
@@ -45,7 +45,7 @@ export function applyUnaccounted(ledger: Ledger, { job: name, forMs, nodes }: Un
   );
   if (lacking.length === 0) return;
   recordAbsence(ledger, { ...absence, isDue: false }, out);
-  addUnrepeated(ledger, {
+  addNotDone(ledger, {
     ...(listed ?? { ...found, state: 'missed', wasDone: true }),
     reason,
     nodes: [...known, ...lacking].sort(),
@@ -53,7 +53,7 @@ export function applyUnaccounted(ledger: Ledger, { job: name, forMs, nodes }: Un
 }
 
 /** A rerun of a step needs the results of its parents. */
-function workFor(ledger: Ledger, job: JobRecord, forMs: WallMs): Pick<UnrepeatedRun, 'purpose' | 'follows'> {
+function workFor(ledger: Ledger, job: JobRecord, forMs: WallMs): Pick<NotDoneRun, 'purpose' | 'follows'> {
   const { reads } = ledger.runs;
   const step = job.parentJob === '' ? undefined : readSteps(reads, job.name, forMs)[0];
   if (step?.purpose.forMs !== forMs) return { purpose: forDueTime(forMs, forMs + currentGapMs(job)) };

@@ -106,7 +106,7 @@ export function deriveDecision(ledger: Ledger, name: JobName, nowMs: WallMs): vo
   const stopped = latest?.result === 'stopped' ? purposeOf(latest) : null;
   const isSettledMiss =
     job.notesKept > 0 && !hasLatestRecord && job.highWaterMs > Math.max(doneMs, job.failure?.forMs ?? 0);
-  if (isSettledMiss && job.unrepeated === null && job.openRuns === 0 && job.heartbeat === null)
+  if (isSettledMiss && job.notDone === null && job.openRuns === 0 && job.heartbeat === null)
     recordDecision(ledger, name, 'dismissed', { forMs: job.highWaterMs });
   if (stopped !== null) recordDecision(ledger, name, 'stopped', stopped);
   excuseWork(ledger, name, wallMs(Math.max(nowMs, job.highWaterMs)));

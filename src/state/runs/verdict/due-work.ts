@@ -121,8 +121,8 @@ function dueTimeOfJoin(reads: VerdictReads, job: JobRecord): number {
   return isCollected ? completeMs : oldestMs;
 }
 
-const isAtRest = ({ openRuns, failure, unrepeated }: JobRecord): boolean =>
-  openRuns === 0 && failure === null && unrepeated === null;
+const isAtRest = ({ openRuns, failure, notDone }: JobRecord): boolean =>
+  openRuns === 0 && failure === null && notDone === null;
 
 /** Any later run of a parent may have withdrawn its result. */
 function hasOnlySucceeded(parent: JobRecord): boolean {

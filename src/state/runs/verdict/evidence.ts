@@ -9,13 +9,13 @@ import { awaitsAll } from '../chains/after.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
 import type { NodeRow } from '../node-rows/records.ts';
 import { isFailing } from '../node-rows/spread.ts';
+import { isBeforeSuccess, isEarlierRun } from '../not-done/latest-only.ts';
+import { eachRunOf, listsOfJob } from '../not-done/not-done-reads.ts';
+import type { NotDoneRun } from '../not-done/records.ts';
+import { lastUndonePlans } from '../not-done/undone-plans.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
 import { isStop } from '../reasons/reasons.ts';
 import { keyOfRun, type Run } from '../records.ts';
-import { isBeforeSuccess, isEarlierRun } from '../unrepeated/latest-only.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { lastUndonePlans } from '../unrepeated/undone-plans.ts';
-import { eachRunOf, listsOfJob } from '../unrepeated/unrepeated-reads.ts';
 import {
   type DueWork,
   findDueWork,
@@ -33,8 +33,8 @@ export interface Evidence {
   /** The success for the latest time. */
   readonly success: { readonly forMs: WallMs; readonly atMs: WallMs } | null;
   /** The listed work that no later success stands for, oldest first. */
-  readonly listed: readonly UnrepeatedRun[];
-  readonly stateOf: (listed: UnrepeatedRun) => VerdictState;
+  readonly listed: readonly NotDoneRun[];
+  readonly stateOf: (listed: NotDoneRun) => VerdictState;
   /** A failure that no success has ended, even if its work is no longer listed. */
   readonly failure: Verdict | undefined;
   /** A decision that no success has followed. */
@@ -73,7 +73,7 @@ export function evidenceOfNodes(reads: VerdictReads, job: JobRecord): (row: Node
       latestOf<NonNullable<Evidence['success']>>(marked ?? undefined, row.lastSuccess ?? undefined) ?? null;
     const doneMs = success?.forMs ?? 0;
     const failure = failureOfRow(row);
-    const stateOf = (run: UnrepeatedRun): VerdictState => stateOfPart(run, failure);
+    const stateOf = (run: NotDoneRun): VerdictState => stateOfPart(run, failure);
     const own = all.flatMap(({ run, nodes }) => (nodes?.has(row.node) === false ? [] : run));
     const decision = latestOf(decidedNodes?.has(row.node) === false ? undefined : ownDecision(reads, job), inherited);
     const isExcused = due.status === 'owed' && doneMs < due.forMs && !isNodeExpected(state, job, row.node, due.forMs);
@@ -105,18 +105,18 @@ export const latestOf = <Some extends { readonly forMs: number }>(
 /** Number of records that are read from the end of each list of a job. */
 const EXAMINED_RECORDS = 10;
 
-function readListed(state: StateReads, { name, unrepeated }: JobRecord, fromMs: number): readonly UnrepeatedRun[] {
-  if (unrepeated === null) return [];
-  const plans = (unrepeated.planRecords ?? 0) > 0 ? lastUndonePlans(state, name, 1) : [];
-  const lists = unrepeated.latestMs < fromMs ? [] : listsOfJob(name);
-  const keys = lists.flatMap((list) => state.lastKeys('unrepeated', list, EXAMINED_RECORDS));
-  const records = keys.flatMap((key) => state.get('unrepeated', key) ?? []);
+function readListed(state: StateReads, { name, notDone }: JobRecord, fromMs: number): readonly NotDoneRun[] {
+  if (notDone === null) return [];
+  const plans = (notDone.planRecords ?? 0) > 0 ? lastUndonePlans(state, name, 1) : [];
+  const lists = notDone.latestMs < fromMs ? [] : listsOfJob(name);
+  const keys = lists.flatMap((list) => state.lastKeys('notDone', list, EXAMINED_RECORDS));
+  const records = keys.flatMap((key) => state.get('notDone', key) ?? []);
   const runs = records.flatMap((record) => eachRunOf(record).slice(-1));
   return [...runs, ...plans].sort((a, b) => a.purpose.forMs - b.purpose.forMs);
 }
 
 /** If each run counts, a manual success doesn't stand for the latest due time. It never stands for a planned run. */
-function withoutEarlier(job: JobRecord, listed: readonly UnrepeatedRun[], due: DueWork): readonly UnrepeatedRun[] {
+function withoutEarlier(job: JobRecord, listed: readonly NotDoneRun[], due: DueWork): readonly NotDoneRun[] {
   return listed.filter(({ purpose }) => {
     if (!isBeforeSuccess(job, purpose) || sourceOf(purpose) === 'plan') return true;
     const isLatestDue = purpose.forMs === due.forMs || (purpose.forMs > due.forMs && sourceOf(purpose) === 'due_time');
@@ -124,14 +124,14 @@ function withoutEarlier(job: JobRecord, listed: readonly UnrepeatedRun[], due: D
   });
 }
 
-function stateOfListed({ state, reason, wasDone, nodes }: UnrepeatedRun): VerdictState {
+function stateOfListed({ state, reason, wasDone, nodes }: NotDoneRun): VerdictState {
   if (reason?.code === 'unaccounted') return 'unaccounted';
   if (isStop(reason) || reason?.code === 'run_stopped') return 'stopped';
   return state === 'partially_failed' || (wasDone === true && nodes !== undefined) ? 'partly_done' : state;
 }
 
 /** If a node without a failure of its own owes a part of a failed run, the run hasn't reached it. */
-function stateOfPart(run: UnrepeatedRun, failure: Verdict | undefined): VerdictState {
+function stateOfPart(run: NotDoneRun, failure: Verdict | undefined): VerdictState {
   if (failure !== undefined && failure.forMs >= run.purpose.forMs) return failure.state;
   if ((run.blockedBy ?? []).length > 0) return 'blocked';
   const state = stateOfListed(run);
@@ -198,8 +198,8 @@ export function findDecision(
   return latestOf(ownDecision(reads, job), inherited);
 }
 
-const endedMsOf = ({ lastDone, failure, unrepeated }: JobRecord): number =>
-  Math.max(lastDone?.forMs ?? 0, failure?.forMs ?? 0, unrepeated?.latestMs ?? 0);
+const endedMsOf = ({ lastDone, failure, notDone }: JobRecord): number =>
+  Math.max(lastDone?.forMs ?? 0, failure?.forMs ?? 0, notDone?.latestMs ?? 0);
 
 const SEARCHED_ANCESTORS = 100;
 
@@ -227,7 +227,7 @@ function findOpenWork(
   const isDueAgain = gapMs > 0 ? nowMs > sinceMs + gapMs : job.highWaterMs > sinceMs;
   return {
     state: isDueAgain && (success?.atMs ?? 0) <= sinceMs ? 'overdue' : 'open',
-    detail: job.executionsRunning > 0 ? 'running' : undefined,
+    detail: job.attemptsRunning > 0 ? 'running' : undefined,
     forMs: forMs ?? sinceMs,
     sinceMs,
   };

@@ -10,8 +10,8 @@ import { type LedCluster, startsNoRuns } from '../../nodes/full-disks.ts';
 import { lineOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { type NodeRow, type NodeTotals, rowKey } from '../node-rows/records.ts';
+import { listOfWork } from '../not-done/not-done-reads.ts';
 import { keyOfRun } from '../records.ts';
-import { listOfWork } from '../unrepeated/unrepeated-reads.ts';
 import type { VerdictReads } from './due-work.ts';
 import { evidenceOfJob, evidenceOfNodes, findDecision, latestOf } from './evidence.ts';
 import { unprovedNodes } from './unproved-instances.ts';
@@ -56,8 +56,8 @@ export function judgeJob(sources: VerdictSources, job: JobRecord): Verdict {
 
 /** Returns some nodes that may lack their part of the job's latest work, although its run has succeeded. */
 function nodesBehind(state: StateReads, job: JobRecord, totals: NodeTotals, doneMs: WallMs): readonly NodeName[] {
-  const [key] = job.unrepeated === null ? [] : state.lastKeys('unrepeated', listOfWork(job.name, { id: '' }), 1);
-  const listed = key === undefined ? [] : (state.get('unrepeated', key)?.nodes ?? []);
+  const [key] = job.notDone === null ? [] : state.lastKeys('notDone', listOfWork(job.name, { id: '' }), 1);
+  const listed = key === undefined ? [] : (state.get('notDone', key)?.nodes ?? []);
   const isComplete = (state.get('runs', keyOfRun(job.name, job.latestRun))?.succeeded ?? 0) >= totals.nodes;
   const lacking = isComplete
     ? []

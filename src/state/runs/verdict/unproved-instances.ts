@@ -12,10 +12,10 @@ import { rowKey } from '../node-rows/records.ts';
 const groups = ['undone', 'open', 'other'] as const;
 
 function groupOf(progress: Progress): (typeof groups)[number] | undefined {
-  const { lastDone, failure, unrepeated, highWaterMs, lastDecision } = progress;
+  const { lastDone, failure, notDone, highWaterMs, lastDecision } = progress;
   const doneMs = lastDone?.forMs ?? 0;
   const isListed =
-    unrepeated !== null && (unrepeated.latestMs >= Math.min(doneMs, highWaterMs) || (unrepeated.planRecords ?? 0) > 0);
+    notDone !== null && (notDone.latestMs >= Math.min(doneMs, highWaterMs) || (notDone.planRecords ?? 0) > 0);
   if (failure !== null || isListed) return 'undone';
   if (progress.openRuns > 0) return 'open';
   return Math.max(highWaterMs, lastDecision?.forMs ?? 0) > doneMs ? 'other' : undefined;

@@ -5,14 +5,14 @@ import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { giveUpPart, noteDeadNodes, openParts, postponePart } from '../absences/absent-parts.ts';
-import { executionStart } from '../attempts/execution-start.ts';
-import { openExecution, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
+import { attemptStart } from '../attempts/attempt-start.ts';
+import { openAttempt, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
 import { followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { nodesOfChild } from '../chains/parent-parts.ts';
 import type { Assign, AssignItem, Reassign, ReassignItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { release } from '../entrance/release.ts';
-import { forgetExecution } from '../history/deleted-runs.ts';
+import { forgetAttempt } from '../history/deleted-runs.ts';
 import {
   isCapacityWait,
   isFirstAttempt,
@@ -25,7 +25,7 @@ import { planKeyOf } from '../launch/purposes.ts';
 import { cancelAttemptAheadOfSweep } from '../planned/cancel-prefix.ts';
 import { holdPlannedAttempt } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
-import type { ExecutionRecord, LateStartCause, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
+import type { AttemptRecord, LateStartCause, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { hasAnyAttempt, isQueued, releasedMsOf, withoutHold } from '../timing/held-work.ts';
 import { joinLine } from '../turns/join-line.ts';
 import { queueFull, waitOf } from './capacity.ts';
@@ -290,7 +290,7 @@ function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: Wal
   const { reason, dueAtMs, node, waits, isPart: _, ...opening } = work;
   const waitsFor = waitOf(ledger, job, target, work, nowNs);
   if (waitsFor === null) {
-    openExecution(ledger, opening, target, nowNs, out);
+    openAttempt(ledger, opening, target, nowNs, out);
     return;
   }
   const sinceMs = waits?.sinceMs ?? wallMsOf(nowNs);
@@ -308,7 +308,7 @@ function isItsTurn(ledger: Ledger, job: JobRecord, waits: WorkWait): boolean {
   return job.concurrency === 'allow' || job.concurrency === '' || active === job.runsWaiting;
 }
 
-/** If a node was restarted before it began an execution, the execution is assigned to the node's new epoch. */
+/** If a node was restarted before it began an attempt, the attempt is assigned to the node's new epoch. */
 export function applyReassign(ledger: Ledger, command: Reassign, out: Change[]): CommandResult {
   for (const item of command.items) reassignOne(ledger, item, command.nowNs, out);
   return DONE;
@@ -324,14 +324,14 @@ function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Cha
   }
   if (record.state.result !== 'running' || record.epoch >= item.epoch) return;
   if (job === undefined) {
-    forgetExecution(ledger, record, nowNs, out);
+    forgetAttempt(ledger, record, nowNs, out);
     return;
   }
-  const moved: ExecutionRecord = { ...record, epoch: item.epoch, startedAtNs: nowNs };
-  ledger.runs.putExecution(moved);
+  const moved: AttemptRecord = { ...record, epoch: item.epoch, startedAtNs: nowNs };
+  ledger.runs.putAttempt(moved);
   out.push({
-    type: 'executionOpened',
-    start: executionStart(job, moved, ledger.pools.of(job), ledger.runs, ledger),
+    type: 'attemptOpened',
+    start: attemptStart(job, moved, ledger.pools.of(job), ledger.runs, ledger),
     isMoved: true,
   });
 }

@@ -11,9 +11,9 @@ import { nodesAtOnce } from './rollout-sizes.ts';
 type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'runs'>;
 
 /**
- * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
- * pool, then the node. `waits` is what the execution has waited for so far. If it already has capacity of the job or
- * the pool, it keeps this capacity, because it might otherwise switch between queues forever. New executions are queued
+ * Returns what an attempt has to wait for, or null if it can start. The job's own limit is checked first, then the
+ * pool, then the node. `waits` is what the attempt has waited for so far. If it already has capacity of the job or
+ * the pool, it keeps this capacity, because it might otherwise switch between queues forever. New attempts are queued
  * behind all waiting ones.
  */
 export function waitOf(
@@ -32,12 +32,12 @@ export function waitOf(
   return target.host !== undefined ? { for: 'connection', name: target.host } : { for: 'node' };
 }
 
-/** Returns how many more executions the job's `maxExecutions` and `rollout` allow. */
+/** Returns how many more attempts the job's `maxExecutions` and `rollout` allow. */
 function freeOfJob(ledger: Capacity, job: JobRecord, isNew: boolean): number {
   const most = Math.min(job.maxExecutions ?? Number.POSITIVE_INFINITY, placesOfRollout(ledger, job));
   if (most === Number.POSITIVE_INFINITY) return most;
-  if (isNew && job.executionsWaiting > 0) return 0;
-  const taken = job.executionsRunning + job.executionsWaitingForNode + job.executionsWaitingForPool;
+  if (isNew && job.attemptsWaiting > 0) return 0;
+  const taken = job.attemptsRunning + job.attemptsWaitingForNode + job.attemptsWaitingForPool;
   const free = Math.max(0, most - taken);
   if (free === 0 || job.rollout === null) return free;
   // During a rollout, nodes that wait for their next attempt keep their place. Otherwise, a faulty upgrade would fail on
@@ -59,14 +59,14 @@ function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number
 }
 
 /**
- * Returns a reason if too many executions of the job are waiting. Null if there is space in the queue. A run can
- * include any number of nodes, so its own executions only count as one.
+ * Returns a reason if too many attempts of the job are waiting. Null if there is space in the queue. A run can
+ * include any number of nodes, so its own attempts only count as one.
  */
 export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): Reason | null {
   const free = Math.min(freeOfJob(ledger, job, true), freeInPool(ledger, job, true));
   const waiting = targets.filter((target, index) => target.waits === true || index >= free).length;
-  const most = runLimits.queuedExecutionsPerJob;
-  const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
+  const most = runLimits.queuedAttemptsPerJob;
+  const queued = job.attemptsWaiting + job.attemptsWaitingForNode + job.attemptsWaitingForPool;
   // During a burst, a job for thousands of nodes may have to wait briefly on each of them.
   const isAlone = queued === 0 && free >= targets.length;
   const counted = job.rollout === null ? queued + 1 : queued;
@@ -83,6 +83,6 @@ export function overloadOf(ledger: Capacity, job: JobRecord, targets: readonly T
     : because('too_many_executions', 'connection', host);
 }
 
-/** Whether a new execution of the job would join the queue of its pool. */
+/** Whether a new attempt of the job would join the queue of its pool. */
 export const awaitsPool = (ledger: Capacity, job: JobRecord): boolean =>
   job.pool !== null && freeOfJob(ledger, job, true) > 0 && freeInPool(ledger, job, true) <= 0;

@@ -10,13 +10,13 @@ import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import type { AssignItem } from '../command-fields.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isPart, isRepair, purposeOf } from '../launch/purposes.ts';
+import { laterWorkIn } from '../not-done/later-work.ts';
+import { findNotDone, isOutstanding } from '../not-done/not-done-reads.ts';
 import { wasHeld } from '../planned/plan-holds.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, Target, UnplacedWork } from '../records.ts';
 import { keyOfRun } from '../records.ts';
 import { hasTurns } from '../turns/join-line.ts';
-import { laterWorkIn } from '../unrepeated/later-work.ts';
-import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from './drop-work.ts';
 
 /*
@@ -85,9 +85,7 @@ function isSettled(reads: Reads, { job, run, work }: Omit<Waiting, 'nowNs'>): bo
   if (purpose == null || !(isRepair(purpose) || run.reopened !== undefined)) return false;
   if (!isOutstanding(reads, job, purpose)) return true;
   return (
-    work.isPart === true &&
-    work.node !== null &&
-    findUnrepeated(reads, job, purpose)?.nodes?.includes(work.node) === false
+    work.isPart === true && work.node !== null && findNotDone(reads, job, purpose)?.nodes?.includes(work.node) === false
   );
 }
 

@@ -1,4 +1,4 @@
-import { executionId, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../../common/units.ts';
+import { attemptIdOf, type JobName, nodeOf, type Stamp, stampOf, type WallNs } from '../../../common/units.ts';
 import { stopRequester } from '../../jobs/apply-job.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -7,7 +7,7 @@ import { plainStates } from '../attempts/attempt-state.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
-import type { ExecutionRecord, Run, StopReason, UnplacedWork } from '../records.ts';
+import type { AttemptRecord, Run, StopReason, UnplacedWork } from '../records.ts';
 import { countNode } from '../results/run-results.ts';
 import { failuresToStop } from './rollout-sizes.ts';
 
@@ -40,21 +40,21 @@ export function dropWork(
 }
 
 /** The attempt itself has failed without a stop. */
-export function markRetryCancelled(ledger: Ledger, attempt: ExecutionRecord, stop: StopReason): void {
+export function markRetryCancelled(ledger: Ledger, attempt: AttemptRecord, stop: StopReason): void {
   const by = stop === 'request' ? stopRequester(ledger) : {};
-  ledger.runs.putExecution({ ...attempt, ...by });
+  ledger.runs.putAttempt({ ...attempt, ...by });
 }
 
 /** Returns the attempt that the work repeats. Undefined for first attempts, and if retention has deleted it. */
 export const repeatedBy = (
   { runs }: Ledger,
   { job, repeats }: Pick<UnplacedWork, 'job' | 'repeats'>,
-): ExecutionRecord | undefined =>
+): AttemptRecord | undefined =>
   repeats === undefined ? undefined : runs.execution(job, stampOf(repeats), nodeOf(repeats));
 
 /** Returns the waiting attempt that repeats this one. */
-export function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
-  const id = executionId(ended.stamp, ended.node);
+export function nextAttemptOf(ledger: Ledger, ended: AttemptRecord): UnplacedWork | null {
+  const id = attemptIdOf(ended.stamp, ended.node);
   let next: UnplacedWork | null = null;
   ledger.visitWork(ended.job, (work) => {
     if (work.repeats === id) next = work;

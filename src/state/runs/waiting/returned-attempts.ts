@@ -1,4 +1,4 @@
-import { executionId, type WallNs, wallMsOf, wallNs } from '../../../common/units.ts';
+import { attemptIdOf, type WallNs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -6,7 +6,7 @@ import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { calledHost } from '../calls/called-hosts.ts';
 import { hostOf } from '../calls/hosts.ts';
 import { hasHadLastAttempt } from '../planned/plan-events.ts';
-import type { ExecutionRecord, UnplacedWork, WorkWait } from '../records.ts';
+import type { AttemptRecord, UnplacedWork, WorkWait } from '../records.ts';
 import { repeatedBy } from './drop-work.ts';
 
 /**
@@ -16,7 +16,7 @@ import { repeatedBy } from './drop-work.ts';
  */
 export function waitAgain(
   ledger: Ledger,
-  record: ExecutionRecord,
+  record: AttemptRecord,
   awaited: 'connection' | 'node',
   nowNs: WallNs,
   out: Change[],
@@ -25,12 +25,12 @@ export function waitAgain(
   const job = ledger.job(name);
   if (job === undefined || record.stop !== null || record.isSurplus === true) return false;
   if (hasHadLastAttempt(ledger.runs, ledger.runs.get(record))) return false;
-  ledger.runs.deleteExecution(record);
+  ledger.runs.deleteAttempt(record);
   const counted = ledger.changeProgress(job, {
-    executionsKept: job.executionsKept - 1,
-    executionsRunning: job.executionsRunning - 1,
+    attemptsKept: job.attemptsKept - 1,
+    attemptsRunning: job.attemptsRunning - 1,
   });
-  out.push({ type: 'executionDropped', id: executionId(record.stamp, node), job: name, isReturned: true });
+  out.push({ type: 'attemptDropped', id: attemptIdOf(record.stamp, node), job: name, isReturned: true });
   const work: UnplacedWork = {
     // The node still knows the old stamp, and would take a second start for a repetition of the first one.
     stamp: ledger.allotStamp(nowNs),
@@ -49,13 +49,13 @@ export function waitAgain(
   return true;
 }
 
-function connectionWaitOf(ledger: Ledger, job: JobRecord, record: ExecutionRecord): WorkWait {
+function connectionWaitOf(ledger: Ledger, job: JobRecord, record: AttemptRecord): WorkWait {
   // The call was at the front of its queue, and returns there.
   const sinceMs = wallMsOf(wallNs(record.stamp));
   return { for: 'connection', sinceMs, name: calledHost(ledger.reads, hostOf(job), record) ?? '' };
 }
 
-function reasonOf(ledger: Ledger, record: ExecutionRecord): UnplacedWork['reason'] {
+function reasonOf(ledger: Ledger, record: AttemptRecord): UnplacedWork['reason'] {
   if (record.attempt === 1) return record.cause === 'parent' ? 'child' : 'start';
   return repeatedBy(ledger, record)?.state.result === 'lost' ? 'rerun' : 'retry';
 }

@@ -11,7 +11,7 @@ import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
 import { shownNodeStates } from '../jobs/job/nodes/use-nodes.ts';
-import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
+import { RerunButton, useAskedFor } from '../reruns/not-done.tsx';
 
 type Work = Operations['GET /v1/members/{node}/work']['answer'];
 

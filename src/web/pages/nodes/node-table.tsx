@@ -299,7 +299,7 @@ interface DetailsProps {
 
 const listed = 50;
 
-/** Shows the executions that are running on a node. */
+/** Shows the attempts that are running on a node. */
 function NodeRuns({ name, columns }: DetailsProps) {
   const { answer } = useLiveQuery(
     'GET /v1/executions',
@@ -331,11 +331,11 @@ function NodeRuns({ name, columns }: DetailsProps) {
   );
 }
 
-/** An execution may be recorded as lost up to this long before its node is considered failed. */
+/** An attempt may be recorded as lost up to this long before its node is considered failed. */
 const lossMs = 60_000;
 
 /**
- * Maximum number of lost executions to load. They are loaded for all nodes, because the API can't filter them by node.
+ * Maximum number of lost attempts to load. They are loaded for all nodes, because the API can't filter them by node.
  */
 const listedLosses = 1_000;
 
@@ -344,7 +344,7 @@ interface DeadProps extends DetailsProps {
   readonly since: string | null;
 }
 
-/** Shows the executions that were lost in the latest failure of a node. */
+/** Shows the attempts that were lost in the latest failure of a node. */
 function DeadNode({ name, since, columns }: DeadProps) {
   const { answer } = useLiveQuery(
     'GET /v1/executions',

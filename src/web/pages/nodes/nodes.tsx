@@ -22,7 +22,7 @@ const listedIn = (list: NodeList | undefined): readonly ListedNode[] =>
   list === undefined ? [] : [...list.servers, ...list.agents];
 
 /**
- * Shows which node is the leader, which nodes are at their limit, and which executions were lost when a node failed.
+ * Shows which node is the leader, which nodes are at their limit, and which attempts were lost when a node failed.
  */
 export default function NodesPage() {
   useTitle('Nodes');

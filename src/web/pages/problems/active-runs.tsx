@@ -10,7 +10,7 @@ import { runPath } from '../../format/job-state.ts';
 
 const few = 6;
 
-/** Shown while there is no leader: the executions that have been running longest. */
+/** Shown while there is no leader: the attempts that have been running longest. */
 export function RunningDuringOutage() {
   const { answer } = useLiveQuery(
     'GET /v1/executions',

@@ -48,7 +48,7 @@ export const useProblemCounts = (): LiveQuery<Problems> =>
 
 /**
  * Loads the problems of a team or, without `owner`, of all teams. `restMs` is the minimum time between two requests,
- * because every finished execution may change the result.
+ * because every finished attempt may change the result.
  */
 export const useProblems = (restMs: number, owner = ''): LiveQuery<Problems> =>
   useLiveQuery(route, { fold: true, ...(owner !== '' && { owner }) }, { concerns, restMs, pollMs });

@@ -8,7 +8,7 @@ import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
 import type { StateName } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { useNotRepeated } from '../reruns/not-repeated.tsx';
+import { useNotDone } from '../reruns/not-done.tsx';
 import { useResolvedProblems } from './count.tsx';
 import { problemPath } from './words.ts';
 
@@ -82,13 +82,13 @@ const linesOf = (problems: Problems['nodes'], effect: string): readonly Line[] =
 export function Resolved({ owner }: { readonly owner: string }) {
   const { answer } = useResolvedProblems(owner);
   const problems = (answer?.body ?? []).slice(0, LISTED_RESOLVED);
-  const counts = useUnrepeatedCounts(problems, owner);
+  const counts = useNotDoneCounts(problems, owner);
   const lines = problems.map(({ id, title, ...problem }, at): Line => {
     const { opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count } = problem;
     const period = `${again === undefined ? '' : `first ${timeOfDay(first)}, again `}from ${timeOfDay(again ?? first)} to ${timeOfDay(to ?? first)}`;
     const missing = counts[at];
     const work = missing ? `. ${countText(missing, 'run')} not done` : '';
-    const state = missing === undefined ? 'fresh' : missing > 0 ? 'unrepeated' : 'succeeded';
+    const state = missing === undefined ? 'fresh' : missing > 0 ? 'notDone' : 'succeeded';
     return {
       id,
       title,
@@ -106,8 +106,8 @@ export function Resolved({ owner }: { readonly owner: string }) {
 }
 
 /** Returns how many runs of each problem weren't repeated. They are only counted again when the total has changed. */
-function useUnrepeatedCounts(problems: readonly ResolvedProblem[], owner: string): readonly (number | undefined)[] {
-  const total = useNotRepeated({ owner }).answer?.body.total;
+function useNotDoneCounts(problems: readonly ResolvedProblem[], owner: string): readonly (number | undefined)[] {
+  const total = useNotDone({ owner }).answer?.body.total;
   const known = useRef(new Map<string, number>());
   const counts = useQueries({
     queries: problems.map(({ id: problem }) => ({

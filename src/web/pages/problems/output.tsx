@@ -40,7 +40,7 @@ interface LiveOutputProps {
 }
 
 /**
- * The latest lines of a running execution. No event reports new output, so the lines are loaded again whenever another
+ * The latest lines of a running attempt. No event reports new output, so the lines are loaded again whenever another
  * event arrives.
  */
 function LiveOutput({ job, execution, about }: LiveOutputProps) {

@@ -8,7 +8,7 @@ import { capital, countText, locale } from '../../format/formats.ts';
 import { chainPath, undonePath } from '../../format/job-state.ts';
 import { type StateName, stateWords } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { stateOf, useAskedFor } from '../reruns/not-repeated.tsx';
+import { stateOf, useAskedFor } from '../reruns/not-done.tsx';
 import { AcknowledgeButton, remarkOf, UnacknowledgeButton } from './acknowledge.tsx';
 import { hasOutput, Output } from './output.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
@@ -75,7 +75,7 @@ export function ProblemItem(props: Props) {
 
 function stateOfRow({ cause, oldest }: AttentionRow): StateName {
   if (cause !== undefined) return stateOfCause(cause);
-  return oldest === undefined ? 'unrepeated' : stateOf(oldest);
+  return oldest === undefined ? 'notDone' : stateOf(oldest);
 }
 
 const isShared = ({ cause }: AttentionRow): boolean => cause !== undefined && cause.job_count > 1;

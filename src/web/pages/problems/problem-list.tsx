@@ -5,7 +5,7 @@ import { allows } from '../../api/offers.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Nothing } from '../../components/nothing.tsx';
 import { countText, locale } from '../../format/formats.ts';
-import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
+import { RerunButton, useAskedFor } from '../reruns/not-done.tsx';
 import { Acknowledge } from './acknowledge.tsx';
 import { useProblemOf } from './count.tsx';
 import { type Fate, ProblemItem } from './problem-item.tsx';

@@ -17,7 +17,7 @@ import { isWebPage } from '../../format/web-page.ts';
 import { NodeGroups } from '../jobs/job/nodes/node-table.tsx';
 import { notificationsPath } from '../notifications/channels.ts';
 import { recipientWords } from '../notifications/recipient-words.ts';
-import { NotRepeated, useAskedFor } from '../reruns/not-repeated.tsx';
+import { NotDoneList, useAskedFor } from '../reruns/not-done.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useAttention, useProblem, useRenewProblems } from './count.tsx';
 import { DetailsLink } from './details-link.tsx';
@@ -52,13 +52,13 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
     job_count: count,
     blocked,
     actions,
-    not_repeated: unrepeated,
+    not_repeated: notDone,
   } = problem;
   const all = useAskedFor({ problem: problem.id });
   const knownBlockedRuns = useBlockedRuns(problem);
   const isCounted = knownBlockedRuns !== undefined;
   const blockedRuns = knownBlockedRuns ?? 0;
-  const total = unrepeated.total + blockedRuns;
+  const total = notDone.total + blockedRuns;
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
@@ -151,7 +151,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             </Section>
           )}
           {isCounted && (
-            <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} blockedRuns={blockedRuns} />
+            <NotDoneList scope={{ problem: problem.id }} className="card" hasButton={false} blockedRuns={blockedRuns} />
           )}
           {jobs.length > 0 && (
             <Section
@@ -163,7 +163,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                   <AffectedJob
                     key={one.problem.job}
                     {...one}
-                    isDone={isDone(one.problem.job, unrepeated)}
+                    isDone={isDone(one.problem.job, notDone)}
                     isOfPlans={problem.cause?.code === 'planned_runs'}
                   />
                 ))}
@@ -279,7 +279,7 @@ const JobLink = ({ job }: { readonly job: string }) => (
 
 function stateOf({ resolved_at: resolvedAt, cause, not_repeated: { total } }: ProblemAccount): StateName {
   if (resolvedAt === null) return cause === null ? 'failed' : stateOfCause(cause);
-  return total === 0 ? 'succeeded' : 'unrepeated';
+  return total === 0 ? 'succeeded' : 'notDone';
 }
 
 function missingWorkOf(total: number, blockedRuns: number): string {
@@ -303,7 +303,7 @@ const byName = (jobs: readonly Affected[]): readonly Affected[] =>
 /** A job is only green if it works, and if its work was done. */
 function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean | null }) {
   if (how === 'disabled' || how === 'deleted') return <State state="disabled" label={endLabels[how]} />;
-  if (isDone === false) return <State state="unrepeated" label={`${endLabels[how]}, not done`} />;
+  if (isDone === false) return <State state="notDone" label={`${endLabels[how]}, not done`} />;
   return <State state={isDone ? 'succeeded' : 'fresh'} label={endLabels[how]} />;
 }
 
@@ -312,7 +312,7 @@ const endLabels = { succeeded: 'Works again', cleared: 'Resolved', disabled: 'Di
 function AffectedJob(props: Affected & { readonly isDone: boolean | null; readonly isOfPlans: boolean }) {
   const { problem, owner, end, failed_execution: failed, isDone, isOfPlans } = props;
   const { job, state, at, running = false } = problem;
-  const execution = failed ?? (state === 'late' ? undefined : problem.execution);
+  const attempt = failed ?? (state === 'late' ? undefined : problem.execution);
   const time = end?.at ?? at;
   return (
     <li>
@@ -329,7 +329,7 @@ function AffectedJob(props: Affected & { readonly isDone: boolean | null; readon
         </span>
       )}
       <span className="quiet">{time !== undefined && timeOfDay(time)}</span>
-      <DetailsLink job={job} at={problem.scheduled_at ?? at} execution={execution} isOfPlans={isOfPlans} />
+      <DetailsLink job={job} at={problem.scheduled_at ?? at} execution={attempt} isOfPlans={isOfPlans} />
     </li>
   );
 }

@@ -4,12 +4,12 @@ import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, undonePath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
-import { detailsOf, moreRuns, RerunButton, stateOf, useNotRepeated } from '../reruns/not-repeated.tsx';
+import { detailsOf, moreRuns, RerunButton, stateOf, useNotDone } from '../reruns/not-done.tsx';
 import { WorkMenu } from './work-menu.tsx';
 
 /** The runs in an opened row of Problems, oldest first. */
 export function RowRuns({ job, blockedRuns }: { readonly job: string; readonly blockedRuns: number }) {
-  const { runs = [], total = 0 } = useNotRepeated({ job }, moreRuns).answer?.body ?? {};
+  const { runs = [], total = 0 } = useNotDone({ job }, moreRuns).answer?.body ?? {};
   return (
     <ul aria-label={`Runs of ${job}`}>
       {total > runs.length && (

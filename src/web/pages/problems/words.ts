@@ -36,7 +36,7 @@ export interface Sentence {
  */
 const exceededTime = ({ job_count: count, latest }: Cause): string | null => (count === 1 ? timeLimitOf(latest) : null);
 
-/** Whether the runs are due, but haven't started yet. A run that has started late has an execution. */
+/** Whether the runs are due, but haven't started yet. A run that has started late has an attempt. */
 const isUnstarted = ({ state, execution }: Problem): boolean => state === 'late' && execution === undefined;
 
 /** The headline of a problem: the error, or what is wrong with a single job. */

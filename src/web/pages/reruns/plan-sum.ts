@@ -1,4 +1,4 @@
-import type { Unrepeated } from './start.ts';
+import type { NotDoneWork } from './start.ts';
 import { countRepeated, type Plan } from './start.ts';
 
 /** What a rerun does with the runs that are not done. The parts add up to `total`. */
@@ -47,7 +47,7 @@ function partOf(plan: Plan, isWanted: (job: Plan['jobs'][number]) => boolean): P
 export function sumOf(
   all: Plan,
   selected: Plan | undefined,
-  { selector: { owner }, others = 0 }: Pick<Unrepeated, 'selector' | 'others'>,
+  { selector: { owner }, others = 0 }: Pick<NotDoneWork, 'selector' | 'others'>,
 ): PlanSum {
   const isCounted = (job: Plan['jobs'][number]): boolean => owner === undefined || job.owner === owner;
   const [whole, chosen] = [partOf(all, isCounted), selected && partOf(selected, isCounted)];

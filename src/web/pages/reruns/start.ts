@@ -22,7 +22,7 @@ export interface Chosen {
 }
 
 /** The runs of these jobs whose work is not done. */
-export interface Unrepeated {
+export interface NotDoneWork {
   readonly selector: Selector;
   readonly problem?: string | undefined;
   /** Whether only the latest run of each job is meant. */
@@ -35,7 +35,7 @@ export interface Unrepeated {
   readonly acknowledged?: readonly string[];
 }
 
-export type Asked = Chosen | Unrepeated;
+export type Asked = Chosen | NotDoneWork;
 export type Plan = Operations['POST /v1/reruns/plan']['answer'];
 
 /** The latest work of a job on the nodes where it has not succeeded. */
@@ -66,7 +66,7 @@ function wishOf(asked: Asked) {
   return { ...selectionOf(asked), latest, ...(problem === undefined && { not_repeated: true }) };
 }
 
-const selectionOf = ({ selector, problem, earlier }: Unrepeated) => ({
+const selectionOf = ({ selector, problem, earlier }: NotDoneWork) => ({
   selector,
   ...(problem !== undefined && { problem }),
   ...(earlier !== undefined && { earlier }),

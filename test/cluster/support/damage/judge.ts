@@ -142,9 +142,9 @@ export class DamageJudge {
           throw new Error(`it ended with the undocumented code or signal ${this.#lastEnd()}`);
         return false;
       }
-      // If a record of an execution is damaged, the node responds with 500.
+      // If a record of an attempt is damaged, the node responds with 500.
       const last = await dkron.executions(name).then(
-        (executions) => executions.at(-1),
+        (attempts) => attempts.at(-1),
         () => undefined,
       );
       if (last?.output === undefined) {

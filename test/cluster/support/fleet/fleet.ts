@@ -149,15 +149,15 @@ export class Fleet {
     await waitUntil(allVote, { what: 'all servers are voters', deadlineMs: 120_000, intervalMs: 500 });
   }
 
-  /** Checks that all servers have the same jobs, counters and executions. No jobs may be running. */
+  /** Checks that all servers have the same jobs, counters and attempts. No jobs may be running. */
   async expectEqual(): Promise<void> {
     const told = await Promise.all(
       this.servers.map(async (node) => {
         const get = (target: string) => node.request({ method: 'GET', path: target });
         const jobs = await get('/v1/jobs?consistent&_sort=name');
-        const executions = await get('/v1/executions?_start=0&_end=10000&consistent');
-        expect([jobs.status, executions.status]).toEqual([200, 200]);
-        return [jobs.text, executions.text];
+        const attempts = await get('/v1/executions?_start=0&_end=10000&consistent');
+        expect([jobs.status, attempts.status]).toEqual([200, 200]);
+        return [jobs.text, attempts.text];
       }),
     );
     for (const one of told) expect(one).toEqual(told[0]);

@@ -30,7 +30,7 @@ interface Execution {
  * before they are due, and messages may have been delayed.
  */
 const nearMs = 1_000;
-/** If a node doesn't respond, its executions are recorded as lost 30 seconds after its last message. */
+/** If a node doesn't respond, its attempts are recorded as lost 30 seconds after its last message. */
 const recordedWithinMs = 60_000;
 const keyOf = ({ job, atMs }: DueTime): string => `${job} due at ${new Date(atMs).toISOString()}`;
 
@@ -46,17 +46,17 @@ export async function judge(
 ): Promise<readonly string[]> {
   const jobs = new Set(dueTimes.map(({ job }) => job));
   let missing: readonly string[] = [];
-  let executions: readonly Execution[] = [];
+  let attempts: readonly Execution[] = [];
   const look = async (): Promise<boolean> => {
-    const all = await Promise.all(['running', 'lost', 'failed'].map((state) => executionsOf(asked, state)));
-    executions = all.flat().filter(({ job_name: job }) => jobs.has(job));
-    const ended = executions.filter(({ state }) => state !== 'running');
+    const all = await Promise.all(['running', 'lost', 'failed'].map((state) => attemptsOfRun(asked, state)));
+    attempts = all.flat().filter(({ job_name: job }) => jobs.has(job));
+    const ended = attempts.filter(({ state }) => state !== 'running');
     const known = new Set([
       ...observer.starts.map(({ job, scheduledAtMs }) => keyOf({ job, atMs: scheduledAtMs ?? 0 })),
-      ...ended.map((execution) => keyOf(dueTimeOf(execution))),
+      ...ended.map((attempt) => keyOf(dueTimeOf(attempt))),
     ]);
     missing = dueTimes.map(keyOf).filter((due) => !known.has(due));
-    return missing.length === 0 && ended.length === executions.length;
+    return missing.length === 0 && ended.length === attempts.length;
   };
   const untilMs = Date.now() + recordedWithinMs;
   await waitUntil(async () => (await look()) || Date.now() > untilMs, {
@@ -64,11 +64,11 @@ export async function judge(
     deadlineMs: 2 * recordedWithinMs,
     intervalMs: 500,
   });
-  const open = executions.filter(({ state }) => state === 'running').map(({ id }) => `${id} is still running`);
-  return [...missing.map((due) => `${due} was missed`), ...open, ...wrongStarts(observer, executions, hits)];
+  const open = attempts.filter(({ state }) => state === 'running').map(({ id }) => `${id} is still running`);
+  return [...missing.map((due) => `${due} was missed`), ...open, ...wrongStarts(observer, attempts, hits)];
 }
 
-async function executionsOf(asked: NodeProcess, state: string): Promise<readonly Execution[]> {
+async function attemptsOfRun(asked: NodeProcess, state: string): Promise<readonly Execution[]> {
   const path = `/v1/executions?state=${state}&_start=0&_end=10000&consistent`;
   return JSON.parse((await asked.request({ method: 'GET', path })).text);
 }
@@ -77,7 +77,7 @@ const dueTimeOf = ({ job_name: job, scheduled_at: at }: Execution): DueTime => (
 
 function wrongStarts(
   { starts }: Pick<Observer, 'starts'>,
-  executions: readonly Execution[],
+  attempts: readonly Execution[],
   hits: readonly Hit[],
 ): readonly string[] {
   const wrong: string[] = [];
@@ -88,12 +88,12 @@ function wrongStarts(
   }
   for (const [due, count] of seen) if (count > 1) wrong.push(`${due} started ${count} times`);
   const startedAtMs = new Map(starts.map(({ execution, atMs }) => [execution, atMs]));
-  for (const execution of executions) {
-    const { id, state, node_name: node } = execution;
-    const { atMs } = dueTimeOf(execution);
-    const endedAtMs = Date.parse(execution.finished_at);
+  for (const attempt of attempts) {
+    const { id, state, node_name: node } = attempt;
+    const { atMs } = dueTimeOf(attempt);
+    const endedAtMs = Date.parse(attempt.finished_at);
     const isExplained = hits.some((hit) => hit.node === node && hit.fromMs <= endedAtMs && hit.toMs >= atMs - nearMs);
-    if (!isExplained) wrong.push(`${keyOf(dueTimeOf(execution))} ${state} on ${node}, which had no fault at that time`);
+    if (!isExplained) wrong.push(`${keyOf(dueTimeOf(attempt))} ${state} on ${node}, which had no fault at that time`);
     if (state === 'lost' && (startedAtMs.get(id) ?? 0) > endedAtMs)
       wrong.push(`${id} started after it was recorded as lost`);
   }

@@ -2,7 +2,7 @@ import { afterAll, afterEach, beforeAll } from 'vitest';
 import { freePorts } from '../../../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { isRunning, type ShownExecution } from '../dkron-client.ts';
+import { isRunning, type ShownAttempt } from '../dkron-client.ts';
 import { call, createToken } from '../outbound.ts';
 import { Guest, patience, serverAddress } from './guest.ts';
 
@@ -89,9 +89,9 @@ export class PackagedNode {
   }
 
   /** Waits until all attempts of a job have ended, and returns them. */
-  results(name: string): Promise<readonly ShownExecution[]> {
+  results(name: string): Promise<readonly ShownAttempt[]> {
     const probe = async () => {
-      const attempts = await this.api<ShownExecution[]>('GET', `/v1/jobs/${name}/executions`);
+      const attempts = await this.api<ShownAttempt[]>('GET', `/v1/jobs/${name}/executions`);
       return attempts.length > 0 && !attempts.some(isRunning) && attempts;
     };
     return waitUntil(probe, { what: `${name} has ended`, ...patience });

@@ -70,7 +70,7 @@ const writerCount = 3;
  */
 const longestMs = 55_000;
 const connections = 32;
-/** This is long because the node may be killed during a thousand executions, and the machine may be busy. */
+/** This is long because the node may be killed during a thousand attempts, and the machine may be busy. */
 const servesWithinMs = 180_000;
 
 /**
@@ -192,7 +192,7 @@ async function untilIdle(node: NodeProcess): Promise<void> {
     for (const { id, job_name: job } of busy) {
       if (isEndless(job)) await node.request({ method: 'POST', path: `/v1/jobs/${job}/executions/${id}/stop` });
     }
-    // An execution that has ended on its node is stored as running until its result is in the log.
+    // An attempt that has ended on its node is stored as running until its result is in the log.
     const stored = await node.request({ method: 'GET', path: '/v1/executions?state=running' });
     return busy.length === 0 && JSON.parse(stored.text).length === 0;
   };

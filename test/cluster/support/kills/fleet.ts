@@ -10,16 +10,16 @@ export interface FleetJob {
 export const MARKER = 'CARILLON_KILLS_EPISODE';
 
 /**
- * Number of executions that are stored per job. No job has that many in an episode, so its history remains complete,
+ * Number of attempts that are stored per job. No job has that many in an episode, so its history remains complete,
  * which the comparison requires.
  */
-export const keptExecutions = 1_000;
+export const keptAttempts = 1_000;
 
 /** Settings for a job whose processes can be found, and whose history remains complete. */
 const observed = (observer: Pick<Observer, 'command'>, episode: string, command: string) => ({
   executor: 'shell',
   executor_config: { command: observer.command(command), shell: 'true', env: `${MARKER}=${episode}` },
-  retention: { count: keptExecutions },
+  retention: { count: keptAttempts },
 });
 
 /** Returns a job that only runs if a client requests it. */

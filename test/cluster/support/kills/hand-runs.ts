@@ -16,11 +16,11 @@ export interface HandRuns {
  */
 export function wrongRuns(
   { job, launches, unanswered }: HandRuns,
-  executions: readonly { readonly group: string }[],
+  attempts: readonly { readonly group: string }[],
   dropped: number,
 ): string[] {
   const times = new Map<string, number>();
-  for (const { group } of executions) times.set(group, (times.get(group) ?? 0) + 1);
+  for (const { group } of attempts) times.set(group, (times.get(group) ?? 0) + 1);
   const wrong = [...times].flatMap(([launch, count]) =>
     count > 1 ? [`launch ${launch} of ${job}, run by hand, has ${count} executions`] : [],
   );

@@ -74,7 +74,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
   };
   const seen = new Map<string, number>();
   for (const { execution } of observer.starts) seen.set(execution, (seen.get(execution) ?? 0) + 1);
-  for (const [execution, times] of seen) if (times > 1) wrong.push(`${execution} was started ${times} times`);
+  for (const [attempt, times] of seen) if (times > 1) wrong.push(`${attempt} was started ${times} times`);
   for (const job of fleet) {
     const jobRecords = await readJobRecords(node, job.name);
     wrong.push(...contradictions(job.name, jobRecords, episode, seen));
@@ -111,7 +111,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
     for (const one of found)
       wrong.push(`${kind}: ${JSON.stringify({ ...one, reasons: reasonsAt(notesByJob.get(one.job) ?? [], one.atMs) })}`);
   }
-  // For each kill, the maximum number of lost executions whose start wasn't observed. Some are recorded, but their
+  // For each kill, the maximum number of lost attempts whose start wasn't observed. Some are recorded, but their
   // process hasn't started yet. Others are killed before they have reported their start.
   const deaths = {
     overMs: episode.outages.map(({ struckMs }) => struckMs),

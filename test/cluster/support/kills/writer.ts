@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Prng } from '../../../../bench/support/prng.ts';
 import type { HttpAnswer, HttpRequest } from '../../../support/api/http-client.ts';
 import type { NodeProcess } from '../../../support/processes/node-process.ts';
-import { keptExecutions } from './fleet.ts';
+import { keptAttempts } from './fleet.ts';
 import type { HandRuns } from './hand-runs.ts';
 
 /** The keys of a job that this client sets. */
@@ -149,8 +149,8 @@ export class Writer {
   }
 
   async #runByHand(): Promise<void> {
-    // Further executions would remove older ones from the history.
-    if (this.#launches.length + this.#unansweredRuns === keptExecutions) return;
+    // Further attempts would remove older ones from the history.
+    if (this.#launches.length + this.#unansweredRuns === keptAttempts) return;
     const request = { method: 'POST', path: `/v1/jobs/${this.handJob}/run` };
     const answer = await this.#ask(request);
     if (answer === 'unreachable') return;

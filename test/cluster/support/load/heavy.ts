@@ -79,14 +79,14 @@ export class HeavyCampaign {
     const { outputBytes } = this.#options;
     await this.#create('much', '@manually', `yes | head -c ${outputBytes}`);
     await this.#dkron.run('much');
-    const [execution] = await waitUntil(
+    const [attempt] = await waitUntil(
       async () => {
         const { success_count: ends, error_count: failures } = await this.#dkron.job('much');
         return ends + failures > 0 && (await this.#dkron.executions('much'));
       },
       { what: 'the end of the job with much output', deadlineMs: endsWithinMs, intervalMs: 200 },
     );
-    return `${execution?.success === true ? 'success' : 'failed'}, ${execution?.output?.length} of ${outputBytes} bytes kept`;
+    return `${attempt?.success === true ? 'success' : 'failed'}, ${attempt?.output?.length} of ${outputBytes} bytes kept`;
   }
 
   async #runsInARow(): Promise<string> {
@@ -104,11 +104,11 @@ export class HeavyCampaign {
     const wait = `while ! test -e ${mark}-go; do sleep 0.01; done; echo done > ${mark}`;
     await this.#create('forks', '@manually', `(setsid sh -c '${wait}' > /dev/null 2>&1 &); echo main`);
     await this.#dkron.run('forks', '?wait');
-    const [execution] = await this.#dkron.executions('forks');
+    const [attempt] = await this.#dkron.executions('forks');
     await this.#create('lets-go', '@manually', `touch ${mark}-go`);
     await this.#dkron.run('lets-go', '?wait');
     await waitUntil(() => readdirSync(this.#folder).includes('forked'), { what: 'the grandchild continues' });
-    return `${execution?.success === true ? 'success' : 'failed'}, the grandchild went on`;
+    return `${attempt?.success === true ? 'success' : 'failed'}, the grandchild went on`;
   }
 
   async #dueAtOnce(): Promise<string> {

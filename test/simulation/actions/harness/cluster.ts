@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../../../src/common/assert.ts';
-import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
+import type { AttemptRequest } from '../../../../src/state/jobs/executors.ts';
 import { shortLivedTag } from '../../../../src/state/nodes/targets.ts';
 import type { CliResult } from '../../../support/cli/cli.ts';
 import type { SimulationTable } from '../../host/table.ts';
@@ -332,7 +332,7 @@ export class Cluster {
     await this.runTo(readyMs);
   }
 
-  #begin(node: string, request: ExecutionRequest) {
+  #begin(node: string, request: AttemptRequest) {
     const start = startOf(request, node, this.nowMs);
     const { runMs = 300, fails = false, output = '', values, timesOut } = this.script(start);
     this.starts.push(start);

@@ -1,4 +1,4 @@
-import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
+import type { AttemptRequest } from '../../../../src/state/jobs/executors.ts';
 
 /** What a job could write to a file about one of its attempts. Times are in ms since `MIDNIGHT_MS`. */
 export interface Start {
@@ -56,7 +56,7 @@ export const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
 export const timeText = (atMs: number): string => new Date(MIDNIGHT_MS + atMs).toISOString();
 export const msOfTime = (text: string): number => Date.parse(text) - MIDNIGHT_MS;
 
-export function startOf(request: ExecutionRequest, node: string, startMs: number): Start {
+export function startOf(request: AttemptRequest, node: string, startMs: number): Start {
   const { run, parents = [], webhookBody } = request;
   const bodies = webhookBody === undefined ? [] : [Buffer.from(webhookBody).toString()];
   return {

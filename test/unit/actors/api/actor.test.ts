@@ -15,8 +15,8 @@ import { limits as writePacerLimits } from '../../../../actors/api/server/write-
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
 import { AssertionFailed } from '../../../../src/common/assert.ts';
 import {
-  type ExecutionId,
-  executionId,
+  type AttemptId,
+  attemptIdOf,
   jobName,
   logIndex,
   monoMs,
@@ -984,12 +984,12 @@ describe('the API for running jobs', () => {
     expect(client.answer?.status).toBe(200);
   });
 
-  it('responds to a stop request when it is committed, or with ?wait when the execution has ended', () => {
+  it('responds to a stop request when it is committed, or with ?wait when the attempt has ended', () => {
     api.state.setJob('job1');
     api.state.run('job1');
     const [running] = api.state.running('job1');
     if (running === undefined) throw new Error('no execution is running');
-    const id = `${running.stamp}-n0` as ExecutionId;
+    const id = `${running.stamp}-n0` as AttemptId;
     const path = `/v1/jobs/job1/executions/${id}/stop`;
     const plain = api.change('POST', path);
     api.apply(api.proposal());
@@ -1006,7 +1006,7 @@ describe('the API for running jobs', () => {
     api.state.finish(running, 'failed');
     api.changed([
       {
-        type: 'executionEnded',
+        type: 'attemptEnded',
         id,
         job: running.job,
         runStamp: running.runStamp,
@@ -1031,7 +1031,7 @@ describe('the API for running jobs', () => {
     expect(late.answer?.status).toBe(409);
   });
 
-  it('stops waiting for a stopped execution if its job is deleted or the report of its end was missed', () => {
+  it('stops waiting for a stopped attempt if its job is deleted or the report of its end was missed', () => {
     api.state.setJob('job1');
     const stopped = [1, 2].map(() => {
       api.state.run('job1');
@@ -1049,7 +1049,7 @@ describe('the API for running jobs', () => {
     expect(stopped.map(({ answer }) => answer?.status)).toEqual([200, 404]);
   });
 
-  it('lists running executions, oldest first', () => {
+  it('lists running attempts, oldest first', () => {
     const client = api.request('GET', '/v1/busy');
     const busy = (at: bigint) => ({
       id: `${at}-n0`,
@@ -1214,7 +1214,7 @@ describe('a read that blocks the API', () => {
   });
 });
 
-describe('the output of an execution in the API', () => {
+describe('the output of an attempt in the API', () => {
   let api: Api;
   beforeEach(() => {
     api = new Api();
@@ -1228,7 +1228,7 @@ describe('the output of an execution in the API', () => {
   const running = () => {
     const record = api.state.running('job1').at(-1);
     if (record === undefined) throw new Error('no execution is running');
-    return { record, id: executionId(record.stamp, record.node) };
+    return { record, id: attemptIdOf(record.stamp, record.node) };
   };
   const wishes = (): unknown[] => api.actor.messages<{ type: string }>('dispatcher').map(({ type }) => type);
   const tell = (part: 'live' | 'soFar' | 'last', offset: number, text: string): void => {
@@ -1246,7 +1246,7 @@ describe('the output of an execution in the API', () => {
     });
   };
 
-  it('clients can follow an output until its execution has ended, even if the dispatcher restarts', () => {
+  it('clients can follow an output until its attempt has ended, even if the dispatcher restarts', () => {
     const { record, id } = running();
     const client = api.request('GET', `/v1/jobs/job1/executions/${id}/output?follow`);
     expect(wishes()).toEqual(['followOutput']);

@@ -2,13 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
 import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
-import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
+import { giveUpTimeoutMs, limits as openAttemptsLimits } from '../../../../actors/dispatcher/core/open-attempts.ts';
 import { limits as placementLimits } from '../../../../actors/dispatcher/core/placement.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import { logLimits } from '../../../../actors/log/core/limits.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
   epoch,
   jobName,
   monoMs,
@@ -19,7 +19,7 @@ import {
   wallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
-import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../../../src/state/machine/changes.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { plainLengthOf } from '../../../../src/state/outputs/compressed-outputs.ts';
@@ -27,8 +27,8 @@ import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import type { WorkerReport } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { noProgress } from '../../../../src/state/runs/attempts/outside-progress.ts';
 import type { UnplacedWork } from '../../../../src/state/runs/records.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
 
 const N0 = nodeName('n0');
 const WALL_MS = 1_705_314_030_000;
@@ -37,8 +37,8 @@ function at(elapsedMs: number): Now {
   return { wallNs: wallNs(BigInt(WALL_MS + elapsedMs) * 1_000_000n), monoMs: monoMs(1_000 + elapsedMs) };
 }
 
-const start = (at: bigint, fields: Partial<ExecutionStart> = {}): ExecutionStart =>
-  executionStart(at, { scheduledAtMs: wallMs(WALL_MS), assignedAtNs: wallNs(at), ...fields });
+const start = (at: bigint, fields: Partial<AttemptStart> = {}): AttemptStart =>
+  attemptStart(at, { scheduledAtMs: wallMs(WALL_MS), assignedAtNs: wallNs(at), ...fields });
 
 function report(fields: Partial<WorkerReport> = {}): WorkerReport {
   return {
@@ -53,7 +53,7 @@ function report(fields: Partial<WorkerReport> = {}): WorkerReport {
   };
 }
 
-function finished(id: ExecutionId) {
+function finished(id: AttemptId) {
   const output = new Uint8Array([1]);
   const times = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n) };
   return { id, job: jobName('job1'), ...times, success: true, output, droppedBytes: 0 };
@@ -145,24 +145,24 @@ describe('the dispatcher', () => {
     expect(asked()).toEqual([...fleet.slice(-2), ...fleet.slice(0, -4)]);
   });
 
-  /** The change that the state reports when the end of the execution was committed. */
-  const endOf = ({ id, job, runStamp, node }: ExecutionStart, outcome: 'success' | 'lost' = 'success'): Change => {
+  /** The change that the state reports when the end of the attempt was committed. */
+  const endOf = ({ id, job, runStamp, node }: AttemptStart, outcome: 'success' | 'lost' = 'success'): Change => {
     const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
     const details = { attempt: 1, outputBytes: 0, isRetried: false, hasSurplus: false, hasRetentionAge: false };
-    return { type: 'executionEnded', id, job, runStamp, node, outcome, ...times, ...details, ephemeral: null };
+    return { type: 'attemptEnded', id, job, runStamp, node, outcome, ...times, ...details, ephemeral: null };
   };
 
-  /** The change that the state reports when a stop of the execution was committed. */
-  const stopping = (one: ExecutionStart): Change[] => [
-    { type: 'executionStopping', id: one.id, job: one.job, runStamp: one.runStamp, reason: 'request' },
+  /** The change that the state reports when a stop of the attempt was committed. */
+  const stopping = (one: AttemptStart): Change[] => [
+    { type: 'attemptStopping', id: one.id, job: one.job, runStamp: one.runStamp, reason: 'request' },
   ];
 
-  it('repeats the stop request until the end of the execution is committed', () => {
+  it('repeats the stop request until the end of the attempt is committed', () => {
     const one = start(1n);
     core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
-    core.changed(at(0), [{ type: 'executionOpened', start: one }], out);
+    core.changed(at(0), [{ type: 'attemptOpened', start: one }], out);
     core.startAcknowledged(at(1_000), one.id, wallNs(7n));
     out.length = 0;
     core.changed(at(10), stopping(one), out);
@@ -178,7 +178,7 @@ describe('the dispatcher', () => {
     core.check();
   });
 
-  it('acknowledges the end of an interrupted execution when its loss is committed', () => {
+  it('acknowledges the end of an interrupted attempt when its loss is committed', () => {
     const one = start(1n);
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ interrupted: [{ id: one.id, startedAtNs: wallNs(20n) }] }), out);
@@ -188,7 +188,7 @@ describe('the dispatcher', () => {
     expect(out).toEqual([{ type: 'acknowledgeEnds', node: N0, ids: [one.id] }]);
   });
 
-  it('notifies a silent node that its executions were recorded as lost, and then ignores their results', () => {
+  it('notifies a silent node that its attempts were recorded as lost, and then ignores their results', () => {
     const one = start(1n);
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
@@ -251,7 +251,7 @@ describe('the dispatcher', () => {
       const resumedMs = lateMs + 600_000;
       tickUntil(resumedMs, resumedMs + 10_000);
       expect(effects('giveUp')).toEqual([]);
-      tickUntil(resumedMs + 10_000, resumedMs + openExecutionsLimits.unreadInputMs);
+      tickUntil(resumedMs + 10_000, resumedMs + openAttemptsLimits.unreadInputMs);
       expect(effects('giveUp')).toHaveLength(1);
     });
   });
@@ -459,7 +459,7 @@ describe('the dispatcher', () => {
     ]);
   });
 
-  it('runs the processors before it proposes the result of an execution', () => {
+  it('runs the processors before it proposes the result of an attempt', () => {
     const one = start(1n, { processors: { log: { forward: 'true' } } });
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
@@ -537,7 +537,7 @@ describe('the dispatcher', () => {
     expect(effects('start')).toHaveLength(1);
   });
 
-  it('sends the result of an execution to the processors again if they restarted', () => {
+  it('sends the result of an attempt to the processors again if they restarted', () => {
     const one = start(1n, { processors: { log: {} } });
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
@@ -601,18 +601,18 @@ describe('the dispatcher', () => {
   it('repeats a limited number of start requests per second, oldest first', () => {
     core.begin(at(0), term(1), initialState(), out);
     core.reported(at(0), report(), out);
-    const starts = Array.from({ length: openExecutionsLimits.maxStartResendsPerTurn + 3 }, (_, index) =>
+    const starts = Array.from({ length: openAttemptsLimits.maxStartResendsPerTurn + 3 }, (_, index) =>
       start(BigInt(index + 1)),
     );
     core.changed(
       at(0),
-      starts.map((each): Change => ({ type: 'executionOpened', start: each })),
+      starts.map((each): Change => ({ type: 'attemptOpened', start: each })),
       out,
     );
     expect(effects('start')).toHaveLength(starts.length);
     core.tick(at(1_000), out);
     const again = effects('start').map((effect) => effect.start.id);
-    expect(again).toEqual(starts.slice(0, openExecutionsLimits.maxStartResendsPerTurn).map(({ id }) => id));
+    expect(again).toEqual(starts.slice(0, openAttemptsLimits.maxStartResendsPerTurn).map(({ id }) => id));
     core.tick(at(1_999), out);
     expect(effects('start')).toEqual([]);
     core.tick(at(2_000), out);

@@ -5,9 +5,9 @@ import type { LeadershipEvent } from '../../../../actors/log/protocol.ts';
 import type { MemberStatus } from '../../../../actors/membership/protocol.ts';
 import type { StringMap } from '../../../../src/common/string-map.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
+  attemptIdOf,
   epoch,
-  executionId,
   jobName,
   logIndex,
   monoMs,
@@ -62,7 +62,7 @@ describe('the dispatcher actor', () => {
   const follow = (): void => {
     dispatcher.deliver({ type: 'following', appliedIndex: state.reader.appliedIndex() });
   };
-  const report = (running: readonly ExecutionId[] = []): void =>
+  const report = (running: readonly AttemptId[] = []): void =>
     dispatcher.deliver({
       type: 'workerReport',
       node,
@@ -245,11 +245,11 @@ describe('the dispatcher actor', () => {
     expect(typesTo('executor')).toEqual([]);
   });
 
-  it('records an execution only once, even if its output was sent to the processors twice', () => {
+  it('records an attempt only once, even if its output was sent to the processors twice', () => {
     state.run('job1');
     const [record] = state.running('job1');
     if (record === undefined) throw new Error('no execution is running');
-    const id = executionId(record.stamp, node);
+    const id = attemptIdOf(record.stamp, node);
     lead();
     follow();
     report([id]);
@@ -274,7 +274,7 @@ describe('the dispatcher actor', () => {
     state.run('job1');
     const [record] = state.running('job1');
     if (record === undefined) throw new Error('no execution is running');
-    const id = executionId(record.stamp, node);
+    const id = attemptIdOf(record.stamp, node);
     lead();
     follow();
     report([id]);
@@ -293,9 +293,9 @@ describe('the dispatcher actor', () => {
     expect(told).toMatchObject([{ isWanted: true }, { isWanted: false }]);
   });
 
-  describe('the end of an execution that is not open', () => {
+  describe('the end of an attempt that is not open', () => {
     const times = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n) };
-    const ended = (id: ExecutionId): void =>
+    const ended = (id: AttemptId): void =>
       dispatcher.deliver({
         type: 'executionFinished',
         id,
@@ -313,7 +313,7 @@ describe('the dispatcher actor', () => {
     const acknowledged = (): unknown[] =>
       dispatcher.messages<{ type: string }>('executor').filter(({ type }) => type === 'committed');
 
-    function oneLost(prepare: () => void = () => undefined): ExecutionId {
+    function oneLost(prepare: () => void = () => undefined): AttemptId {
       state.run('job1');
       const [record] = state.running('job1');
       if (record === undefined) throw new Error('no execution is running');
@@ -322,10 +322,10 @@ describe('the dispatcher actor', () => {
       lead();
       follow();
       report();
-      return executionId(record.stamp, node);
+      return attemptIdOf(record.stamp, node);
     }
 
-    it('the real end of a lost execution is recorded if its job was deleted, and then acknowledged', () => {
+    it('the real end of a lost attempt is recorded if its job was deleted, and then acknowledged', () => {
       state.adoptRules();
       const id = oneLost(() => state.apply({ type: 'deleteJob', name: jobName('job1'), running: 'kept' }));
       const results = () => state.reader.list('history').flatMap(({ ranges }) => ranges.map(({ kind }) => kind));
@@ -342,11 +342,11 @@ describe('the dispatcher actor', () => {
       expect(acknowledged()).toEqual([{ type: 'committed', ids: [id] }]);
     });
 
-    it('the end of an execution is recorded if its job was deleted while it was running, even under a new leader', () => {
+    it('the end of an attempt is recorded if its job was deleted while it was running, even under a new leader', () => {
       state.run('job1');
       const [record] = state.running('job1');
       if (record === undefined) throw new Error('no execution is running');
-      const id = executionId(record.stamp, node);
+      const id = attemptIdOf(record.stamp, node);
       state.apply({ type: 'deleteJob', name: jobName('job1'), running: 'kept' });
       lead();
       follow();
@@ -360,11 +360,11 @@ describe('the dispatcher actor', () => {
       expect(state.executions('job1')).toEqual([]);
     });
 
-    it('the end of an execution without a record is acknowledged immediately', () => {
+    it('the end of an attempt without a record is acknowledged immediately', () => {
       lead();
       follow();
       report();
-      ended(executionId(stamp(9n), node));
+      ended(attemptIdOf(stamp(9n), node));
       expect(acknowledged()).toEqual([{ type: 'committed', ids: ['9-n0'] }]);
       dispatcher.advance(5);
       expect(proposed()).toEqual([]);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { InboundStarts } from '../../../../actors/dispatcher/inbound-starts.ts';
 import { isResultTokenOf } from '../../../../src/security/result-tokens.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 
 const key = Buffer.alloc(24, 1);
 const body = Buffer.from('{}');
@@ -13,9 +13,9 @@ const signed = {
   ...withKey(`whsec_${key.toString('base64')}\n`),
 };
 
-function completed(fields: Partial<ExecutionStart>): ExecutionStart {
+function completed(fields: Partial<AttemptStart>): AttemptStart {
   const starts = new InboundStarts('https://jobs.example.com/', (delivery) => (delivery === '7' ? body : undefined));
-  return starts.complete(executionStart(1n, fields));
+  return starts.complete(attemptStart(1n, fields));
 }
 
 describe('a start message', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { limits as paceLimits } from '../../../../actors/dispatcher/core/instance-pace.ts';
 import { Nodes } from '../../../../actors/dispatcher/core/nodes.ts';
-import { giveUpTimeoutMs } from '../../../../actors/dispatcher/core/open-executions.ts';
+import { giveUpTimeoutMs } from '../../../../actors/dispatcher/core/open-attempts.ts';
 import { ReportRequests } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { limits } from '../../../../actors/dispatcher/core/start-window.ts';
 import { limits as stopLimits } from '../../../../actors/dispatcher/core/stop-pace.ts';
@@ -18,10 +18,10 @@ import {
   wallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
-import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptStart, Change } from '../../../../src/state/machine/changes.ts';
 import { outboundTag } from '../../../../src/state/nodes/targets.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
 
 const WINDOW = limits.startingAgents;
 const outbound = { [outboundTag]: 's1' };
@@ -33,7 +33,7 @@ const workersOf = (count: number, tags: StringMap) =>
 class Scene {
   readonly core = createDispatcherCore();
   /** The starts that were sent, each only once. */
-  readonly sent = new Set<ExecutionStart>();
+  readonly sent = new Set<AttemptStart>();
   readonly stopped: string[] = [];
   /** The nodes whose leases have ended. */
   readonly expired = new Set<string>();
@@ -53,18 +53,18 @@ class Scene {
     return { monoMs: monoMs(this.#nowMs), wallNs: wallNs(BigInt(this.#nowMs) * 1_000_000n) };
   }
 
-  open(job: (node: string) => string, first: number, count: number): readonly ExecutionStart[] {
+  open(job: (node: string) => string, first: number, count: number): readonly AttemptStart[] {
     const starts = Array.from({ length: count }, (_, at) => {
       const node = nodeName(`n${first + at}`);
       this.#stamps += 1n;
-      return executionStart(this.#stamps, { node, job: jobName(job(node)) });
+      return attemptStart(this.#stamps, { node, job: jobName(job(node)) });
     });
-    const changes = starts.map((start) => ({ type: 'executionOpened', start }) as const);
+    const changes = starts.map((start) => ({ type: 'attemptOpened', start }) as const);
     this.step((now, out) => this.core.changed(now, changes, out));
     return starts;
   }
 
-  acknowledge(start: ExecutionStart | undefined): void {
+  acknowledge(start: AttemptStart | undefined): void {
     if (start !== undefined) this.step((now) => this.core.startAcknowledged(now, start.id, wallNs(1n)));
   }
 
@@ -118,7 +118,7 @@ describe('a run on many outbound agents', () => {
   });
 
   /** Lets each round of starts take `roundMs`, and returns how many were sent in the last one. */
-  function playRounds(scene: Scene, rounds: number, roundMs: number, acknowledged: Set<ExecutionStart>): number {
+  function playRounds(scene: Scene, rounds: number, roundMs: number, acknowledged: Set<AttemptStart>): number {
     for (let round = 0; round < rounds; round += 1) {
       const underWay = [...scene.sent].filter((start) => !acknowledged.has(start));
       scene.pass(roundMs);
@@ -135,7 +135,7 @@ describe('a run on many outbound agents', () => {
     ['so slow that the agents seem to be down', limits.silentAgentsMs, 2 * limits.fewestStartingAgents],
   ])('almost stands still while responses are %s, and speeds up again', (_, slowMs, fewest) => {
     const scene = new Scene(11 * WINDOW);
-    const acknowledged = new Set<ExecutionStart>();
+    const acknowledged = new Set<AttemptStart>();
     scene.open(all, 0, 11 * WINDOW);
     expect(playRounds(scene, 1, 10, acknowledged)).toBe(WINDOW);
     expect(playRounds(scene, 5, slowMs, acknowledged)).toBeLessThanOrEqual(fewest);
@@ -172,9 +172,9 @@ describe('a run on many outbound agents', () => {
     for (const start of starts) scene.acknowledge(start);
     const change = (changes: readonly object[]): void =>
       scene.step((now, out) => scene.core.changed(now, changes as readonly Change[], out));
-    change(starts.map(({ id, job }) => ({ type: 'executionStopping', id, job, reason: 'stopped by ann' })));
+    change(starts.map(({ id, job }) => ({ type: 'attemptStopping', id, job, reason: 'stopped by ann' })));
     expect(scene.stopped).toHaveLength(stoppingAttempts);
-    change(starts.slice(0, 5).map(({ id, job }) => ({ type: 'executionEnded', id, job, outcome: 'stopped' })));
+    change(starts.slice(0, 5).map(({ id, job }) => ({ type: 'attemptEnded', id, job, outcome: 'stopped' })));
     expect(scene.stopped).toHaveLength(stoppingAttempts + 5);
     expect(scene.core.nextDeadline()).toBeLessThanOrEqual(stoppingMs);
     scene.pass(stoppingMs);

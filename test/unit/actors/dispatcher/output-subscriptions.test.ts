@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OutputSubscriptions } from '../../../../actors/dispatcher/output-subscriptions.ts';
 import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatcher/protocol.ts';
-import { type ExecutionId, nodeName } from '../../../../src/common/units.ts';
+import { type AttemptId, nodeName } from '../../../../src/common/units.ts';
 import { localRef, type Ref } from '../../../../src/runtime/types.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { executionStart } from '../../../../src/state/runs/attempts/execution-start.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
+import { attemptStart } from '../../../../src/state/runs/attempts/attempt-start.ts';
 import type { OutputPart } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
@@ -14,9 +14,9 @@ const other = localRef<OutputEvent>('other');
 
 describe('output subscriptions', () => {
   let harness: ActorHarness<DispatcherCommand>;
-  let open: Map<ExecutionId, ExecutionStart>;
+  let open: Map<AttemptId, AttemptStart>;
   let watch: OutputSubscriptions;
-  let start: ExecutionStart;
+  let start: AttemptStart;
 
   beforeEach(() => {
     const state = new StateHarness();
@@ -24,7 +24,7 @@ describe('output subscriptions', () => {
     state.launch('a', 10_000);
     const [running] = state.running('a');
     if (running === undefined) throw new Error('no execution is running');
-    start = executionStart(
+    start = attemptStart(
       state.job('a'),
       running,
       null,
@@ -56,7 +56,7 @@ describe('output subscriptions', () => {
   };
   const toldExecutor = (): unknown[] => harness.takeMessages();
 
-  it('tell the node when the last one of an execution has ended', () => {
+  it('tell the node when the last one of an attempt has ended', () => {
     for (const watcher of [api, other]) watch.update({ type: 'followOutput', id: start.id, watcher });
     toldExecutor();
     watch.update({ type: 'unfollowOutput', id: start.id, watcher: api });
@@ -65,7 +65,7 @@ describe('output subscriptions', () => {
     expect(toldExecutor()).toEqual([{ type: 'unwatchOutput', id: start.id }]);
   });
 
-  it('deliver the output of an execution until they are cancelled', () => {
+  it('deliver the output of an attempt until they are cancelled', () => {
     expect(toldOf('live')).toEqual([]);
     watch.update({ type: 'followOutput', id: start.id, watcher: api });
     watch.update({ type: 'followOutput', id: start.id, watcher: other });
@@ -81,7 +81,7 @@ describe('output subscriptions', () => {
     expect(toldOf('last')).toEqual([]);
   });
 
-  it('deliver each part of the output once if a client subscribes to one execution and to all of them', () => {
+  it('deliver each part of the output once if a client subscribes to one attempt and to all of them', () => {
     watch.nodeReported(nodeName('n0'));
     watch.update({ type: 'followAllOutput', isWanted: true, watcher: api });
     watch.update({ type: 'followOutput', id: start.id, watcher: api });
@@ -121,13 +121,13 @@ describe('output subscriptions', () => {
     expect(toldOf('live')).toEqual(['api']);
   });
 
-  it('can be created before the dispatcher knows the execution', () => {
+  it('can be created before the dispatcher knows the attempt', () => {
     open.clear();
     watch.update({ type: 'followOutput', id: start.id, watcher: api });
     expect(toldExecutor()).toEqual([]);
     open.set(start.id, start);
-    watch.executionSent(start.id);
-    watch.executionSent('9-n0' as ExecutionId);
+    watch.attemptSent(start.id);
+    watch.attemptSent('9-n0' as AttemptId);
     expect(toldExecutor()).toEqual([{ type: 'watchOutput', id: start.id }]);
   });
 });

@@ -7,7 +7,7 @@ it('with placement `sticky`, jobs are distributed evenly, and only the jobs of a
   const rules = new PlacementRules(new Nodes({ below: () => 0 }), {
     get: () => undefined,
     job: () => undefined,
-    executionsOfRun: () => [],
+    attemptsByRun: () => [],
   });
   const names = ['a', 'b', 'c', 'd'];
   const nodesWithout = (removed: string): readonly (string | undefined)[] => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Receipts } from '../../../../actors/dispatcher/receipts.ts';
-import { executionId, nodeName, stamp, term } from '../../../../src/common/units.ts';
+import { attemptIdOf, nodeName, stamp, term } from '../../../../src/common/units.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../src/state/machine/tables.ts';
@@ -27,7 +27,7 @@ function leaderWith(privateKeys: readonly string[]) {
   receipts.forTerm(node, term(1));
   /** What remains if web1 claims term 7, stamp 99 and an end. */
   const check = (...shown: readonly { readonly receipt?: Receipt }[]) => {
-    const claimed = { lastStamp: stamp(99n), lastEnded: executionId(stamp(5n), node) };
+    const claimed = { lastStamp: stamp(99n), lastEnded: attemptIdOf(stamp(5n), node) };
     const seen = { ...claimed, receipts: shown.flatMap(({ receipt }) => receipt ?? []) };
     return receipts.checkedRefusal({ node, reason: 'old_term', term: term(7), clusterId: null, seen });
   };

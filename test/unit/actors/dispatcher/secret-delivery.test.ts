@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { SecretDelivery } from '../../../../actors/dispatcher/secret-delivery.ts';
 import { nodeName, wallMs } from '../../../../src/common/units.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
 import type { SecretRecord } from '../../../../src/state/secrets/records.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 
 const keysOf = (byte: number): SecretKeys =>
   new SecretKeys({ file: '', keys: Buffer.alloc(16, byte).toString('base64') });
@@ -14,16 +14,16 @@ const there = nodeName('a1');
 describe('the start of a job that uses secrets', () => {
   const sealed = keysOf(1).seal('prod-db', 'hunter22') ?? new Uint8Array();
   const stored: SecretRecord = { name: 'prod-db', sealed, changedAtMs: wallMs(0) };
-  const asks: Partial<ExecutionStart> = { executor: 'shell', envSecrets: { PGPASSWORD: 'prod-db' } };
+  const asks: Partial<AttemptStart> = { executor: 'shell', envSecrets: { PGPASSWORD: 'prod-db' } };
   const delivered = (
     node = here,
     { keys = keysOf(1), secret = stored, address = '10.0.0.2', tags = {}, ...options }: Given = {},
-  ): ExecutionStart => {
+  ): AttemptStart => {
     const delivery = new SecretDelivery({ nodeName: here, ...options }, keys, (name) =>
       name === secret?.name ? secret : undefined,
     );
     delivery.setMembers([{ name: there, address, tags }]);
-    return delivery.attachSecrets(executionStart(1n, { ...asks, node }));
+    return delivery.attachSecrets(attemptStart(1n, { ...asks, node }));
   };
   interface Given {
     readonly keys?: SecretKeys;
@@ -76,7 +76,7 @@ describe('the start of a job that uses secrets', () => {
   });
 
   it('the start message is unchanged if the job uses no secrets', () => {
-    const start = executionStart(1n, { executorConfig: { command: `echo \${secret.x}` } });
+    const start = attemptStart(1n, { executorConfig: { command: `echo \${secret.x}` } });
     expect(new SecretDelivery({ nodeName: here }, keysOf(1), () => undefined).attachSecrets(start)).toBe(start);
   });
 });

@@ -48,7 +48,7 @@ beforeEach(async () => {
   folder = new TemporaryFolder();
   data = join(folder.path, 'data');
   const store = lmdbStores(data).open('work', 'write');
-  // The term and the second execution lack the fields that later releases added.
+  // The term and the second attempt lack the fields that later releases added.
   const stored = [fixed(1, 7, readBootId(), 1), fixed(2, 3), fixed(3, 8), started(1, 'job1'), started(2)];
   await new Promise((done) => store.commit(stored, done));
   await new Promise<void>((closed) => store.close(closed));

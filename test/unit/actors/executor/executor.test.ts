@@ -7,8 +7,8 @@ import { noGuard } from '../../../../actors/executor/guard.ts';
 import { Journal } from '../../../../actors/executor/journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import {
+  attemptIdOf,
   type Epoch,
-  executionId,
   jobName,
   nodeName,
   stamp,
@@ -18,8 +18,8 @@ import {
 } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
-import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptRequest } from '../../../../src/state/jobs/executors.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import {
   createSimulatedExecutor,
@@ -116,9 +116,9 @@ class NodeRun {
   }
 }
 
-const idOf = (number: number) => executionId(stamp(1_700_000_000_000_000_000n + BigInt(number)), node);
+const idOf = (number: number) => attemptIdOf(stamp(1_700_000_000_000_000_000n + BigInt(number)), node);
 
-const startOf = (number: number, ofEpoch: Epoch, config: Record<string, string>): ExecutionStart => ({
+const startOf = (number: number, ofEpoch: Epoch, config: Record<string, string>): AttemptStart => ({
   id: idOf(number),
   job: jobName('job1'),
   stamp: stamp(1_700_000_000_000_000_000n + BigInt(number)),
@@ -243,8 +243,8 @@ describe('the executor of a starting node', () => {
   });
 });
 
-describe('an execution', () => {
-  it('an execution is acknowledged and run, and forgotten after its result was committed', () => {
+describe('an attempt', () => {
+  it('an attempt is acknowledged and run, and forgotten after its result was committed', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -271,12 +271,12 @@ describe('an execution', () => {
     expect(run.harness.stoppedNode).toMatchObject({ exitCode: exitCodes.logNotFlushed });
   });
 
-  it('an execution gets its secrets, which are masked in everything that leaves the node', () => {
+  it('an attempt gets its secrets, which are masked in everything that leaves the node', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
     const output = `it is \${secret.token}, indeed`;
-    const requests: ExecutionRequest[] = [];
+    const requests: AttemptRequest[] = [];
     machine.processes.onBegin = (request) => requests.push(request);
     const given = { values: { token: 'hunter22' }, problem: '' };
     const start = startOf(1, run.epoch, { output, fail: `no \${secret.token}` });
@@ -298,7 +298,7 @@ describe('an execution', () => {
     );
   });
 
-  it('an execution gets its parameters, and placeholders stay unchanged if its job has no parameters', () => {
+  it('an attempt gets its parameters, and placeholders stay unchanged if its job has no parameters', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -314,7 +314,7 @@ describe('an execution', () => {
     ]);
   });
 
-  it('an execution gets the variables and dates that the leader has sent', () => {
+  it('an attempt gets the variables and dates that the leader has sent', () => {
     const run = new Machine().run();
     run.attach();
     const start = startOf(1, run.epoch, { output: '${var.region} ${run.date-1d:%Y%m%d} ${HOME}' });
@@ -325,7 +325,7 @@ describe('an execution', () => {
     expect(end?.type === 'executionFinished' && Buffer.from(end.output).toString()).toBe('eu 20261224 ${HOME}');
   });
 
-  it('an execution gets the values that its parent jobs returned', () => {
+  it('an attempt gets the values that its parent jobs returned', () => {
     const run = new Machine().run();
     run.attach();
     const parent = { job: 'a', status: 'success', executions: ['1-n0'], output: '' } as const;
@@ -342,7 +342,7 @@ describe('an execution', () => {
     );
   });
 
-  it('an execution can be stopped', () => {
+  it('an attempt can be stopped', () => {
     const run = new Machine().run();
     run.attach();
     run.start(1, { run_ms: '60000', deaf: 'true' });
@@ -354,7 +354,7 @@ describe('an execution', () => {
     expect(run.events()).toMatchObject([{ type: 'executionFinished', success: false }]);
   });
 
-  it('an execution fails with the reason if the disk is too full to record it in the journal', () => {
+  it('an attempt fails with the reason if the disk is too full to record it in the journal', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -390,7 +390,7 @@ describe('a node whose process was killed', () => {
     expect(machine.processes.begun).toHaveLength(1);
   });
 
-  it('a restarted node knows which executions started and ended, even if the ends were not flushed to disk', () => {
+  it('a restarted node knows which attempts started and ended, even if the ends were not flushed to disk', () => {
     const machine = new Machine();
     const before = machine.run();
     before.attach();
@@ -492,7 +492,7 @@ describe('a node whose process was killed', () => {
     expect(next.events()).toMatchObject([{ type: 'workerReport', sameBoot: true }]);
   });
 
-  it('a restarted node reports the first epoch from which its journal contains all executions', () => {
+  it('a restarted node reports the first epoch from which its journal contains all attempts', () => {
     const machine = new Machine();
     const sinceOf = (run: NodeRun): Epoch | undefined => {
       run.attach();
@@ -533,7 +533,7 @@ describe('a node whose process was killed', () => {
 });
 
 describe('a stopping executor', () => {
-  it('a stopping executor waits for running executions, then closes', async () => {
+  it('a stopping executor waits for running attempts, then closes', async () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -546,7 +546,7 @@ describe('a stopping executor', () => {
     expect(run.events()).toMatchObject([{ type: 'executionFinished', success: true }]);
   });
 
-  it('a stopping executor logs how many executions it waits for, and until when', () => {
+  it('a stopping executor logs how many attempts it waits for, and until when', () => {
     const run = new Machine().run();
     run.attach();
     run.start(1, { run_ms: '5000' });
@@ -558,13 +558,13 @@ describe('a stopping executor', () => {
     expect(run.harness.lines).toHaveLength(1);
   });
 
-  it('a stopping executor logs nothing if no execution is running', () => {
+  it('a stopping executor logs nothing if no attempt is running', () => {
     const run = new Machine().run();
     void run.harness.stop();
     expect(run.harness.lines).toEqual([]);
   });
 
-  it('a stopping executor kills executions that exceed the drain timeout, and reports their end', async () => {
+  it('a stopping executor kills attempts that exceed the drain timeout, and reports their end', async () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();

@@ -9,7 +9,7 @@ import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 const shell = system.hasHelperShells ? findGuardShell() : null;
 
-/** Starts the script. To stop the executions, it creates a file. */
+/** Starts the script. To stop the attempts, it creates a file. */
 function startGuard(
   stopped: string,
   graceSeconds = 1,
@@ -26,21 +26,21 @@ describe('the guard of a node', needsFeature('/proc', shell !== null), () => {
   afterAll(() => folder.remove());
   afterEach(() => rmSync(stopped, { force: true }));
 
-  it('stops the executions when the node has ended and the lease is over', async () => {
+  it('stops the attempts when the node has ended and the lease is over', async () => {
     const { guard, ended } = startGuard(stopped);
     guard.stdin?.end('1\n');
     expect(await ended).toBe(0);
     expect(existsSync(stopped)).toBe(true);
   });
 
-  it('does nothing if no execution needed the lease when the node ended', async () => {
+  it('does nothing if no attempt needed the lease when the node ended', async () => {
     const { guard, ended } = startGuard(stopped);
     guard.stdin?.end('1\n\n');
     expect(await ended).toBe(0);
     expect(existsSync(stopped)).toBe(false);
   });
 
-  it('stops the executions of a frozen node, and continues when the node does', async () => {
+  it('stops the attempts of a frozen node, and continues when the node does', async () => {
     const { guard, ended } = startGuard(stopped);
     guard.stdin?.write('0\n');
     await expect.poll(() => existsSync(stopped), { timeout: 20_000 }).toBe(true);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { judgeEnd } from '../../../../actors/executor/core/interruption.ts';
-import { createWorkEnd } from '../../../../actors/executor/core/tracked-executions.ts';
+import { createWorkEnd } from '../../../../actors/executor/core/tracked-attempts.ts';
 import type { EndedInput } from '../../../../actors/executor/core/types.ts';
-import { type ExecutionId, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, wallNs } from '../../../../src/common/units.ts';
 
 const exited = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 0, exitCode: 0 };
 const tooLate = { ...exited, hadEndedBeforeStop: true };
@@ -12,7 +12,7 @@ const ofOldKeeper = { finishedAtNs: wallNs(1n), isRevoked: false };
 type Row = readonly [title: string, Partial<EndedInput>, Partial<Parameters<typeof judgeEnd>[1]>];
 
 function endOf(input: Row[1], node: Row[2]) {
-  const ended = { type: 'ended', id: '1-n0' as ExecutionId, result: exited, ...input } as const;
+  const ended = { type: 'ended', id: '1-n0' as AttemptId, result: exited, ...input } as const;
   const { result, stop } = judgeEnd(ended, { ...untouched, ...node });
   return createWorkEnd('backup', result, stop, 1_000);
 }

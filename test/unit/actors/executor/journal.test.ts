@@ -24,7 +24,7 @@ class Disk {
     this.file.settle();
   }
 
-  /** Returns the executions that the journal contains after a restart. */
+  /** Returns the attempts that the journal contains after a restart. */
   found(bootId = 'boot'): string[] {
     return new Journal(this.file).read(bootId).entries.map(({ id }) => id);
   }
@@ -39,7 +39,7 @@ it('returns the appended entries that were not forgotten, even without a flush',
   expect(disk.found()).toEqual([idOf(2), idOf(3)]);
 });
 
-it('stays small while executions come and go, and keeps those that are live', () => {
+it('stays small while attempts come and go, and keeps those that are live', () => {
   const disk = new Disk();
   const journal = disk.start();
   journal.append([begun(0)]);
@@ -78,7 +78,7 @@ it('never reports a flush as successful after one has failed', () => {
   expect(disk.outcomes).toEqual([null, failure, failure]);
 });
 
-it('on a full disk, frees the space of forgotten executions, and records no start', () => {
+it('on a full disk, frees the space of forgotten attempts, and records no start', () => {
   const disk = new Disk();
   const journal = disk.start();
   journal.append([begun(1), begun(2)]);

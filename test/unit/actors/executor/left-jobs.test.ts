@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stopLeftJobs } from '../../../../actors/executor/left-jobs.ts';
 import { StopNotes } from '../../../../actors/executor/stop-notes.ts';
-import { type ExecutionId, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, wallNs } from '../../../../src/common/units.ts';
 import { dataDirectoryKey } from '../../../../src/store/data-directory.ts';
 import { needsProc } from '../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../support/processes/shell-jobs.ts';
@@ -32,7 +32,7 @@ describe('a program that exits with 0 after TERM', needsProc, () => {
 
   function stopByGuard(): Promise<void> {
     const entry = { job: null, executor: 'shell', startedAtNs: wallNs(0n), process: null, end: null };
-    const entries = [1, 2].map((count) => ({ ...entry, id: jobs.idOf(count) as ExecutionId }));
+    const entries = [1, 2].map((count) => ({ ...entry, id: jobs.idOf(count) as AttemptId }));
     return stopLeftJobs(entries, { dataDirectory: folder.path, containerSocket: '' });
   }
 

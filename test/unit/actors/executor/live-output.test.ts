@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { LiveOutput } from '../../../../actors/executor/core/live-output.ts';
-import { type ExecutionId, monoMs, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, monoMs, wallNs } from '../../../../src/common/units.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 
 it('output beyond what is stored is only streamed while somebody follows it', () => {
-  const id = '1-a' as ExecutionId;
+  const id = '1-a' as AttemptId;
   const live = new LiveOutput();
   let nowMs = monoMs(0);
   /** Writes 0.5 MB in each of ten seconds, and returns how many bytes the node has sent. */

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { OutputArchiveOptions } from '../../../../actors/executor/output-archive.ts';
 import { OutputFiles } from '../../../../actors/executor/output-files.ts';
-import { type ExecutionId, jobName } from '../../../../src/common/units.ts';
+import { type AttemptId, jobName } from '../../../../src/common/units.ts';
 import { recordOutput } from '../../../../src/executors/output-recorder.ts';
 import { sendToS3 } from '../../../../src/notifications/s3-requests.ts';
 import { signRequest } from '../../../../src/notifications/s3-signatures.ts';
 import type { S3Account } from '../../../../src/notifications/settings.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
-import type { ExecutionResult } from '../../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../../src/state/jobs/executors.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -85,7 +85,7 @@ function openWith(uploads: OutputArchiveOptions, running: readonly string[] = []
 
 const startOf = (job: string, id: string, s3 = {}) => ({
   job: jobName(job),
-  id: id as ExecutionId,
+  id: id as AttemptId,
   processors: { s3 },
 });
 
@@ -107,7 +107,7 @@ const open = (accounts: Record<string, S3Account> = { main: account }, running: 
     running,
   );
 
-const succeeded: ExecutionResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 0 };
+const succeeded: ExecutorResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 0 };
 
 /** Runs a job that writes these chunks. Returns what the node has received. */
 function run(archive: OutputFiles, id: string, chunks: readonly string[], result = succeeded): readonly string[] {
@@ -231,7 +231,7 @@ it('waits for the end of an attempt that continues while the node restarts', asy
   expect(objects.get('/logs/jobs/kept/6-n.log')).toBe(describeObject('before and after'));
 });
 
-it('only uploads the output of an execution outside of the nodes if the node has watched it until its end', async () => {
+it('only uploads the output of an attempt outside of the nodes if the node has watched it until its end', async () => {
   const events = { output: () => undefined, ended: () => undefined };
   const watch = (archive: OutputFiles, id: string) => {
     const followed = archive.follow(startOf('pod', id), true, events);

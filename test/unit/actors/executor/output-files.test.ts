@@ -2,10 +2,10 @@ import { existsSync, readdirSync, statSync, truncateSync, utimesSync } from 'nod
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { OutputFiles } from '../../../../actors/executor/output-files.ts';
-import { type ExecutionId, jobName } from '../../../../src/common/units.ts';
+import { type AttemptId, jobName } from '../../../../src/common/units.ts';
 import { recordOutput } from '../../../../src/executors/output-recorder.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
-import type { ExecutionResult } from '../../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../../src/state/jobs/executors.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
@@ -18,9 +18,9 @@ afterEach(() => folder.remove());
 
 const dayMs = 86_400_000;
 const pathOf = (name = ''): string => join(folder.path, 'outputs', name);
-const succeeded: ExecutionResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 1 };
+const succeeded: ExecutorResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 1 };
 const ignored = { output: () => undefined, ended: () => undefined };
-const startOf = (id: string, processors = {}, job = 'a') => ({ id: id as ExecutionId, job: jobName(job), processors });
+const startOf = (id: string, processors = {}, job = 'a') => ({ id: id as AttemptId, job: jobName(job), processors });
 const long = 'x'.repeat(30_000);
 
 function open(maxBytes = 130_000, running: readonly string[] = []): OutputFiles {

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { startWork } from '../../../../actors/executor/keeper/work.ts';
 import type { StringMap } from '../../../../src/common/string-map.ts';
 import { createHttpExecutor } from '../../../../src/executors/http/executor.ts';
-import type { ExecutionResult, Executor } from '../../../../src/state/jobs/executors.ts';
+import type { Executor, ExecutorResult } from '../../../../src/state/jobs/executors.ts';
 import { ShellJobs } from '../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
@@ -32,7 +32,7 @@ async function run(name: string, executor: Executor, config: StringMap) {
   };
   const chunks: Uint8Array[] = [];
   const work = { executor: name, request, secrets: [], recording: null };
-  const result = await new Promise<ExecutionResult>((ended) =>
+  const result = await new Promise<ExecutorResult>((ended) =>
     startWork(new Map([[name, executor]]), work, { output: (chunk) => chunks.push(chunk), ended }),
   );
   const output = Buffer.from(result.output).toString();

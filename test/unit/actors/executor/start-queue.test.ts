@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { StartQueue } from '../../../../actors/executor/core/start-queue.ts';
 import { monoMs, type Now, wallMs, wallNs } from '../../../../src/common/units.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 
 describe('a start request that arrives before the job is due', () => {
   const dueMs = wallMs(1_700_000_000_000);
@@ -10,10 +10,10 @@ describe('a start request that arrives before the job is due', () => {
     monoMs: monoMs(5_000 - ms),
     wallNs: wallNs(BigInt(dueMs - ms) * 1_000_000n),
   });
-  /** Returns how long the execution waits if its request arrives `beforeMs` before it is due by the clock of the node. */
+  /** Returns how long the attempt waits if its request arrives `beforeMs` before it is due by the clock of the node. */
   function waited(beforeMs: number, fields: { cause?: 'manual'; attempt?: number } = {}): number {
     const queue = new StartQueue(new Set());
-    const start = { ...executionStart(1n), scheduledAtMs: dueMs, cause: 'schedule', attempt: 1, ...fields } as const;
+    const start = { ...attemptStart(1n), scheduledAtMs: dueMs, cause: 'schedule', attempt: 1, ...fields } as const;
     queue.add(start, timeBefore(beforeMs));
     const beginAtMs = queue.nextDeadline() ?? timeBefore(beforeMs).monoMs;
     if (queue.nextDeadline() !== null)

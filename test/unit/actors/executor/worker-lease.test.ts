@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { WorkerEffect, WorkerInput } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
+  attemptIdOf,
   epoch,
-  executionId,
   jobName,
   monoMs,
   nodeName,
@@ -12,18 +12,18 @@ import {
   term,
   wallNs,
 } from '../../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
 const node = nodeName('n0');
 const thisLife = epoch(7);
-const idOf = (number: number): ExecutionId => executionId(stamp(BigInt(number)), node);
+const idOf = (number: number): AttemptId => attemptIdOf(stamp(BigInt(number)), node);
 
-const startOf = (number: number, fields: Partial<ExecutionStart> = {}): ExecutionStart =>
-  executionStart(BigInt(number), { epoch: thisLife, exclusive: true, ...fields });
+const startOf = (number: number, fields: Partial<AttemptStart> = {}): AttemptStart =>
+  attemptStart(BigInt(number), { epoch: thisLife, exclusive: true, ...fields });
 
 /**
  * A worker with a fake clock and a journal that writes immediately. Its leader responds when the test calls `grant`.
@@ -53,7 +53,7 @@ class Node {
     this.#worker.check();
   }
 
-  /** Ends the turn. Executions that were written to the journal begin. */
+  /** Ends the turn. Attempts that were written to the journal begin. */
   turn(): void {
     this.step({ type: 'tick' });
     while (this.take('journal').length > 0) {
@@ -62,7 +62,7 @@ class Node {
     }
   }
 
-  start(number: number, fields: Partial<ExecutionStart> = {}): void {
+  start(number: number, fields: Partial<AttemptStart> = {}): void {
     this.step({ type: 'start', term: term(3), start: startOf(number, fields) });
     this.turn();
   }
@@ -137,7 +137,7 @@ function leasedNode(): Node {
 }
 
 describe('the lease of a node', () => {
-  it('a node requests a lease before it reports its executions, and renews it every few seconds', () => {
+  it('a node requests a lease before it reports its attempts, and renews it every few seconds', () => {
     const worker = new Node();
     worker.step({ type: 'attach', term: term(3) });
     const events = worker.effects.flatMap((effect) => (effect.type === 'send' ? [effect.event.type] : []));
@@ -170,7 +170,7 @@ describe('the lease of a node', () => {
     harness.setJob('job1', { maxExecutions: 2 });
     harness.launch('job1', 10_000);
     harness.launch('job1', 20_000);
-    const starts = harness.changesOf('executionOpened').map(({ start }) => ({ ...start, epoch: thisLife }));
+    const starts = harness.changesOf('attemptOpened').map(({ start }) => ({ ...start, epoch: thisLife }));
     const worker = leasedNode();
     for (const start of starts) {
       worker.step({ type: 'start', term: term(3), start });
@@ -288,7 +288,7 @@ describe('the lease of a node', () => {
 });
 
 describe('a start of a job that must not overlap', () => {
-  it('the next execution of a job that must not overlap stops the previous one, and waits for its end', () => {
+  it('the next attempt of a job that must not overlap stops the previous one, and waits for its end', () => {
     const worker = leasedNode();
     worker.start(1);
     worker.start(2);
@@ -307,7 +307,7 @@ describe('a start of a job that must not overlap', () => {
     expect([worker.begun(), worker.halted()]).toEqual([[idOf(2)], []]);
   });
 
-  it('manual runs of a job that must not overlap run in parallel with its other executions', () => {
+  it('manual runs of a job that must not overlap run in parallel with its other attempts', () => {
     const worker = leasedNode();
     worker.start(1);
     worker.start(2, { cause: 'manual' });
@@ -317,8 +317,8 @@ describe('a start of a job that must not overlap', () => {
   });
 });
 
-describe('an execution that the leader has recorded as lost', () => {
-  it('an execution that the leader has recorded as lost is cancelled if it has not begun yet', () => {
+describe('an attempt that the leader has recorded as lost', () => {
+  it('an attempt that the leader has recorded as lost is cancelled if it has not begun yet', () => {
     const worker = leasedNode();
     worker.step({ type: 'start', term: term(3), start: startOf(1, { exclusive: false }) });
     worker.step({ type: 'giveUp', ids: [idOf(1)] });
@@ -327,7 +327,7 @@ describe('an execution that the leader has recorded as lost', () => {
     expect(worker.outputs()).toEqual(['Stopped before it was started.\n']);
   });
 
-  it('an execution that was recorded as lost is stopped if it must not overlap, and otherwise continues', () => {
+  it('an attempt that was recorded as lost is stopped if it must not overlap, and otherwise continues', () => {
     const worker = leasedNode();
     worker.start(1);
     worker.start(2, { job: jobName('job2'), exclusive: false });

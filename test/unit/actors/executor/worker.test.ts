@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
 import { executorLimits } from '../../../../actors/executor/core/limits.ts';
 import { limits as startQueueLimits } from '../../../../actors/executor/core/start-queue.ts';
-import { limits as trackedExecutionsLimits } from '../../../../actors/executor/core/tracked-executions.ts';
+import { limits as trackedAttemptsLimits } from '../../../../actors/executor/core/tracked-attempts.ts';
 import type {
   JournalContents,
   JournalEntry,
@@ -13,9 +13,9 @@ import type {
 } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
 import {
-  type ExecutionId,
+  type AttemptId,
+  attemptIdOf,
   epoch,
-  executionId,
   jobName,
   monoMs,
   nodeName,
@@ -24,21 +24,21 @@ import {
   wallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { unpackMarks } from '../../../../src/state/outputs/outputs.ts';
 import type { WorkerEvent } from '../../../../src/state/runs/attempts/node-messages.ts';
-import { executionStart } from '../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../support/state/attempt-start.ts';
 
 const node = nodeName('n0');
 const thisLife = epoch(7);
-const idOf = (number: number): ExecutionId => executionId(stamp(1_000_000_000_000_000_000n + BigInt(number)), node);
+const idOf = (number: number): AttemptId => attemptIdOf(stamp(1_000_000_000_000_000_000n + BigInt(number)), node);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (content: string): Uint8Array => new TextEncoder().encode(content);
 
-const startOf = (number: number, changes: Partial<ExecutionStart> = {}): ExecutionStart =>
-  executionStart(1_000_000_000_000_000_000n + BigInt(number), {
+const startOf = (number: number, changes: Partial<AttemptStart> = {}): AttemptStart =>
+  attemptStart(1_000_000_000_000_000_000n + BigInt(number), {
     epoch: thisLife,
     runStamp: stamp(1n),
     executorConfig: { command: 'true' },
@@ -95,7 +95,7 @@ class Bench {
     return this.step({ type: 'tick' });
   }
 
-  /** Attaches the worker to a leader, and starts these executions. */
+  /** Attaches the worker to a leader, and starts these attempts. */
   running(...numbers: number[]): this {
     this.step({ type: 'attach', term: term(3) });
     for (const number of numbers) this.step({ type: 'start', term: term(3), start: startOf(number) });
@@ -140,8 +140,8 @@ describe('a start request to a node', () => {
     expect(
       eventsOf(bench.step({ type: 'start', term: term(3), start: startOf(startQueueLimits.maxConcurrentStarts + 1) })),
     ).toEqual([]);
-    // The next batch begins when enough executions have a process or have ended.
-    const journalled = (): readonly ExecutionId[] => {
+    // The next batch begins when enough attempts have a process or have ended.
+    const journalled = (): readonly AttemptId[] => {
       const commit = bench.tick().find((effect) => effect.type === 'journal');
       return commit?.writes.flatMap((write) => (write.type === 'entry' ? [write.entry.id] : [])) ?? [];
     };
@@ -212,7 +212,7 @@ describe('a start request to a node', () => {
   it.each([
     ['stopped', { type: 'stopExecution', id: idOf(1), graceMs: 500, reason: 'request' }],
     ['recorded as lost', { type: 'giveUp', ids: [idOf(1)] }],
-  ] as const)('a job does not run if its execution is %s before its due time', (_what, input) => {
+  ] as const)('a job does not run if its attempt is %s before its due time', (_what, input) => {
     const bench = new Bench().running();
     const early = startOf(1, { scheduledAtMs: wallMs(bench.nowMs + 200) });
     bench.step({ type: 'start', term: term(3), start: early });
@@ -288,7 +288,7 @@ describe('a start request to a node', () => {
       },
     },
     { state: 'interrupted', bench: () => new Bench({ entries: [entryOf(1)] }).running() },
-  ])('a start request for a $state execution is only acknowledged, whatever its term and epoch', ({ bench }) => {
+  ])('a start request for a $state attempt is only acknowledged, whatever its term and epoch', ({ bench }) => {
     const started = bench();
     for (const [sentIn, ofEpoch] of [
       [term(3), thisLife],
@@ -338,7 +338,7 @@ describe('a start request to a node', () => {
   it.each([
     ['space', 'is full'],
     ['files', 'too many open files'],
-  ] as const)('an execution fails without having begun if the journal lacks %s', (lacks, told) => {
+  ] as const)('an attempt fails without having begun if the journal lacks %s', (lacks, told) => {
     const bench = new Bench();
     bench.step({ type: 'attach', term: term(3) });
     bench.step({ type: 'start', term: term(3), start: startOf(1) });
@@ -353,10 +353,10 @@ describe('a start request to a node', () => {
     expect(bench.settle()).toMatchObject([{ type: 'term' }, { type: 'entry', entry: { end: { success: false } } }]);
   });
 
-  it('a start request is not acknowledged while the node runs its maximum number of executions', () => {
-    const entries = Array.from({ length: nodeLimits.executionsPerWorker }, (_, number) => entryOf(number));
+  it('a start request is not acknowledged while the node runs its maximum number of attempts', () => {
+    const entries = Array.from({ length: nodeLimits.attemptsPerWorker }, (_, number) => entryOf(number));
     const bench = new Bench({ entries }).running();
-    const start = startOf(nodeLimits.executionsPerWorker);
+    const start = startOf(nodeLimits.attemptsPerWorker);
     expect(bench.step({ type: 'start', term: term(3), start })).toEqual([]);
     bench.step({ type: 'committed', ids: [idOf(0)] });
     bench.step({ type: 'start', term: term(3), start });
@@ -365,8 +365,8 @@ describe('a start request to a node', () => {
   });
 });
 
-describe('the result of an execution', () => {
-  it('the output of a failed execution begins with the error message', () => {
+describe('the result of an attempt', () => {
+  it('the output of a failed attempt begins with the error message', () => {
     const bench = new Bench().running(1, 2);
     expect(eventsOf(bench.end(1, 'hi\n'))).toMatchObject([{ type: 'executionFinished', success: true }]);
     const [failed] = eventsOf(bench.end(2, 'boo\n', { error: 'exit 1' }));
@@ -388,11 +388,11 @@ describe('the result of an execution', () => {
     const endedMs = bench.nowMs;
     expect(typesOf(bench.end(1))).toEqual(['executionFinished']);
     bench.settle();
-    bench.nowMs = endedMs + trackedExecutionsLimits.finishResendMs - 1;
+    bench.nowMs = endedMs + trackedAttemptsLimits.finishResendMs - 1;
     expect(bench.tick()).toEqual([]);
     bench.nowMs += 1;
     for (let round = 0; round < 3; round += 1) {
-      if (round > 0) bench.nowMs += trackedExecutionsLimits.finishResendMs;
+      if (round > 0) bench.nowMs += trackedAttemptsLimits.finishResendMs;
       expect(bench.worker.nextDeadline()).toBeLessThanOrEqual(bench.nowMs);
       expect(typesOf(bench.tick())).toEqual(['executionFinished']);
     }
@@ -401,7 +401,7 @@ describe('the result of an execution', () => {
       { type: 'forget', id: idOf(1) },
       { type: 'term', term: 3, clusterId: null, seen: { lastStamp: startOf(1).stamp, lastEnded: idOf(1) } },
     ]);
-    bench.nowMs += trackedExecutionsLimits.finishResendMs * 2;
+    bench.nowMs += trackedAttemptsLimits.finishResendMs * 2;
     expect(bench.tick()).toEqual([]);
   });
 
@@ -416,7 +416,7 @@ describe('the result of an execution', () => {
     ]);
   });
 
-  it('a result is sent even if the leader has already recorded the execution as lost', () => {
+  it('a result is sent even if the leader has already recorded the attempt as lost', () => {
     const bench = new Bench().running(1);
     bench.step({ type: 'committed', ids: [idOf(1), idOf(99)] });
     expect(typesOf(bench.end(1))).toEqual(['executionFinished']);
@@ -424,7 +424,7 @@ describe('the result of an execution', () => {
 
   it('results are sent in batches while many jobs are starting, but immediately to a new leader or while the node stops', () => {
     const numbers = Array.from({ length: startQueueLimits.nodeEndBatchingThreshold + 3 }, (_, index) => index + 1);
-    const ends = (effects: readonly WorkerEffect[]): readonly ExecutionId[] =>
+    const ends = (effects: readonly WorkerEffect[]): readonly AttemptId[] =>
       eventsOf(effects).flatMap((event) => (event.type === 'executionFinished' ? [event.id] : []));
     const busy = (): Bench => {
       const bench = new Bench().running(...numbers);
@@ -432,7 +432,7 @@ describe('the result of an execution', () => {
       return bench;
     };
     const gathered = busy();
-    gathered.nowMs += trackedExecutionsLimits.nodeEndBatchDelayMs;
+    gathered.nowMs += trackedAttemptsLimits.nodeEndBatchDelayMs;
     expect(gathered.worker.nextDeadline()).toBeLessThanOrEqual(gathered.nowMs);
     expect(ends(gathered.tick())).toEqual([idOf(1), idOf(2)]);
     expect(ends(gathered.end(3))).toEqual([]);
@@ -440,7 +440,7 @@ describe('the result of an execution', () => {
 
     const ledAnew = busy();
     expect(ends(ledAnew.step({ type: 'attach', term: term(4) }))).toEqual([idOf(1), idOf(2)]);
-    ledAnew.nowMs += trackedExecutionsLimits.nodeEndBatchDelayMs;
+    ledAnew.nowMs += trackedAttemptsLimits.nodeEndBatchDelayMs;
     expect(ends(ledAnew.tick())).toEqual([]);
 
     const stopping = busy();
@@ -449,14 +449,14 @@ describe('the result of an execution', () => {
 
   it('a restarted node sends the results in its journal in batches if there are many', () => {
     const end = { finishedAtNs: wallNs(9n), success: true, output: bytes('x'), droppedBytes: 0 };
-    const count = trackedExecutionsLimits.finishesPerTurn * 2 + 5;
+    const count = trackedAttemptsLimits.finishesPerTurn * 2 + 5;
     const bench = new Bench({ entries: Array.from({ length: count }, (_, number) => entryOf(number, { end })) });
     const sent: number[] = [bench.step({ type: 'attach', term: term(3) }).length - 1];
     while (sent.reduce((sum, part) => sum + part) < count) {
       bench.nowMs = bench.worker.nextDeadline() ?? 0;
       sent.push(eventsOf(bench.tick()).length);
     }
-    expect(sent).toEqual([trackedExecutionsLimits.finishesPerTurn, trackedExecutionsLimits.finishesPerTurn, 5]);
+    expect(sent).toEqual([trackedAttemptsLimits.finishesPerTurn, trackedAttemptsLimits.finishesPerTurn, 5]);
   });
 });
 
@@ -464,7 +464,7 @@ describe('a restarted node', () => {
   const end = { finishedAtNs: wallNs(9n), success: false, output: bytes('exit 1\n'), droppedBytes: 3 };
   const entries = [entryOf(1), entryOf(2, { end }), entryOf(3)];
 
-  it('a restarted node reports interrupted and finished executions, and then sends their results', () => {
+  it('a restarted node reports interrupted and finished attempts, and then sends their results', () => {
     const bench = new Bench({ entries, term: term(2) });
     expect(bench.step({ type: 'attach', term: term(3) })).toEqual([
       {
@@ -493,7 +493,7 @@ describe('a restarted node', () => {
     ]);
   });
 
-  it('a restarted node reports interrupted and finished executions to every new leader until their results are committed', () => {
+  it('a restarted node reports interrupted and finished attempts to every new leader until their results are committed', () => {
     const bench = new Bench({ entries });
     bench.step({ type: 'attach', term: term(3) });
     expect(eventsOf(bench.step({ type: 'attach', term: term(4) }))[0]).toMatchObject({ interrupted: [{}, {}] });
@@ -536,7 +536,7 @@ describe('a restarted node', () => {
 });
 
 describe('a deposed dispatcher', () => {
-  it('a deposed dispatcher receives no more execution events once the node has seen a higher term', () => {
+  it('a deposed dispatcher receives no more attempt events once the node has seen a higher term', () => {
     const bench = new Bench().running(1, 2);
     bench.step({ type: 'attach', term: term(4) });
     expect(bench.end(1)).toMatchObject([{ type: 'send', term: 4 }]);
@@ -546,7 +546,7 @@ describe('a deposed dispatcher', () => {
 });
 
 describe('live output', () => {
-  it('live output is sent at intervals, and not after the execution has ended', () => {
+  it('live output is sent at intervals, and not after the attempt has ended', () => {
     const bench = new Bench().running(1);
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('a') });
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('b') });
@@ -566,7 +566,7 @@ describe('live output', () => {
       event.type === 'outputChunk' ? [[event.part, event.offset, text(event.chunk), text(event.closing)] as const] : [],
     );
 
-  it('live output starts with the existing output for a new subscriber, and continues until the execution ends', () => {
+  it('live output starts with the existing output for a new subscriber, and continues until the attempt ends', () => {
     const bench = new Bench().running(1, 2);
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('abcd') });
     const written = { output: bytes('cd'), droppedBytes: 2 };
@@ -600,11 +600,11 @@ describe('live output', () => {
     expect(soFar?.type === 'outputChunk' && unpackMarks(soFar.times ?? bytes(''))).toEqual([first, second]);
     bench.nowMs = 9_000;
     expect(endedWith(1, 'a\nb\n', 'no')).toEqual([first, second, { offset: 4, atMs: 9_000 }]);
-    // This execution had no output until it ended.
+    // This attempt had no output until it ended.
     expect(endedWith(3, 'answer')).toEqual([{ offset: 0, atMs: 9_000 }]);
   });
 
-  it('live output of all executions is sent while a client listens, but no longer after another dispatcher subscribes', () => {
+  it('live output of all attempts is sent while a client listens, but no longer after another dispatcher subscribes', () => {
     const bench = new Bench().running(1, 2, 3);
     const ended = (id: number) =>
       partsOf(
@@ -635,8 +635,8 @@ describe('live output', () => {
   });
 });
 
-describe('a request to stop an execution', () => {
-  it('a stop request stops a running execution, and is ignored if the execution is not running', () => {
+describe('a request to stop an attempt', () => {
+  it('a stop request stops a running attempt, and is ignored if the attempt is not running', () => {
     const bench = new Bench({ entries: [entryOf(9)] }).running(1);
     expect(bench.step({ type: 'stopExecution', id: idOf(1), graceMs: 500, reason: 'request' })).toEqual([
       { type: 'halt', id: idOf(1), graceMs: 500 },
@@ -645,7 +645,7 @@ describe('a request to stop an execution', () => {
     expect(bench.step({ type: 'stopExecution', id: idOf(99), graceMs: 500, reason: 'request' })).toEqual([]);
   });
 
-  it('a stop request prevents an execution from starting if its journal record was not written yet', () => {
+  it('a stop request prevents an attempt from starting if its journal record was not written yet', () => {
     const bench = new Bench().running();
     bench.step({ type: 'start', term: term(3), start: startOf(1) });
     bench.tick();
@@ -656,7 +656,7 @@ describe('a request to stop an execution', () => {
     expect(eventsOf(effects)[1]).toMatchObject({ success: false, output });
   });
 
-  it('a stop request prevents an execution from starting if it arrives together with the start request', () => {
+  it('a stop request prevents an attempt from starting if it arrives together with the start request', () => {
     const bench = new Bench().running();
     bench.step({ type: 'start', term: term(3), start: startOf(1, { stop: 'replaced' }) });
     bench.tick();
@@ -676,7 +676,7 @@ describe('a request to stop an execution', () => {
     ['signal: terminated', 'one\ntwo', 'signal: terminated\none\ntwo\n[carillon: stopped by request]\n'],
     ['', 'done\n', 'done\n[carillon: stopped by request]\n'],
     ['', '', '[carillon: stopped by request]\n'],
-  ])('a stopped execution fails, with the reason at the end (error "%s", output "%s")', (error, output, shown) => {
+  ])('a stopped attempt fails, with the reason at the end (error "%s", output "%s")', (error, output, shown) => {
     const bench = new Bench({}, { outputLimitBytes: 1_000 }).running(1);
     bench.step({ type: 'stopExecution', id: idOf(1), graceMs: 500, reason: 'request' });
     const [event] = eventsOf(bench.end(1, output, { error }));
@@ -685,7 +685,7 @@ describe('a request to stop an execution', () => {
 });
 
 describe('stopping a node', () => {
-  it('a node stops immediately if no execution is running', () => {
+  it('a node stops immediately if no attempt is running', () => {
     const bench = new Bench().running();
     bench.settle();
     bench.step({ type: 'stop' });
@@ -693,7 +693,7 @@ describe('stopping a node', () => {
     expect(bench.tick()).toEqual([]);
   });
 
-  it('a stopping node notifies its leader immediately, and a new leader before it reports its executions', () => {
+  it('a stopping node notifies its leader immediately, and a new leader before it reports its attempts', () => {
     const bench = new Bench().running(1);
     bench.renewals.length = 0;
     bench.step({ type: 'stop' });
@@ -701,7 +701,7 @@ describe('stopping a node', () => {
     expect(eventsOf(bench.renewals)).toMatchObject([{ isStopping: true }, { isStopping: true }]);
   });
 
-  it('a stopping node waits for executions that are not yet due by its clock', () => {
+  it('a stopping node waits for attempts that are not yet due by its clock', () => {
     const bench = new Bench().running();
     bench.settle();
     bench.step({ type: 'start', term: term(3), start: startOf(1, { scheduledAtMs: wallMs(bench.nowMs + 200) }) });
@@ -712,7 +712,7 @@ describe('stopping a node', () => {
     expect(typesOf(bench.step({ type: 'journalled' }))).toEqual(['startAcknowledged', 'begin']);
   });
 
-  it('a stopping node waits for running executions, for the journal, and for the commit of their results', () => {
+  it('a stopping node waits for running attempts, for the journal, and for the commit of their results', () => {
     const bench = new Bench().running(1);
     bench.step({ type: 'stop' });
     expect(bench.tick()).toEqual([]);
@@ -726,7 +726,7 @@ describe('stopping a node', () => {
     expect(bench.tick()).toEqual([{ type: 'stopped' }]);
   });
 
-  it('a stopping node stops executions that are still running at the deadline', () => {
+  it('a stopping node stops attempts that are still running at the deadline', () => {
     const bench = new Bench().running(1, 2);
     bench.step({ type: 'stop' });
     bench.nowMs += 9_999;
@@ -744,7 +744,7 @@ describe('stopping a node', () => {
   });
 });
 
-it('the worker records the process of an execution, so that it can be killed after a restart', () => {
+it('the worker records the process of an attempt, so that it can be killed after a restart', () => {
   const bench = new Bench().running(1);
   const process = { pid: 42, startTicks: 9, bootId: 'boot' };
   bench.step({ type: 'processStarted', id: idOf(1), process });
@@ -755,9 +755,9 @@ it('the worker records the process of an execution, so that it can be killed aft
   expect(bench.settle()).toEqual([]);
 });
 
-describe('an execution outside of the nodes', () => {
+describe('an attempt outside of the nodes', () => {
   const outside = { executors: new Set(['kubernetes']), outsideExecutors: new Set(['kubernetes']) };
-  const begin = (bench: Bench, changes: Partial<ExecutionStart> = {}): WorkerEffect[] => {
+  const begin = (bench: Bench, changes: Partial<AttemptStart> = {}): WorkerEffect[] => {
     bench.step({ type: 'attach', term: term(3) });
     const start = startOf(1, { executor: 'kubernetes', exclusive: true, ...changes });
     bench.step({ type: 'start', term: term(3), start });
@@ -798,7 +798,7 @@ describe('an execution outside of the nodes', () => {
     expect(bench.renewals.slice(1)).toMatchObject([renewal, renewal]);
   });
 
-  it('its progress is not sent with each change of another execution, but still at the interval of renewals', () => {
+  it('its progress is not sent with each change of another attempt, but still at the interval of renewals', () => {
     const bench = new Bench({}, outside);
     begin(bench);
     begin(bench, startOf(2, { executor: 'kubernetes' }));

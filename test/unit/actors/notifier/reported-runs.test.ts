@@ -47,7 +47,7 @@ function createNotifier(): Notifier {
     untagged: () => 'all' as const,
     webhook: () => undefined,
     hasChannelElsewhere: () => false,
-    openExecutions: () => [],
+    openAttempts: () => [],
     tables: reader,
   };
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
@@ -152,7 +152,7 @@ function assignTo(wanted: string): void {
   }
 }
 
-it('all failed executions are reported to the general webhook if their retries are dropped, and the launch once', () => {
+it('all failed attempts are reported to the general webhook if their retries are dropped, and the launch once', () => {
   const notifier = createNotifier();
   const notify = { on: ['failure'], to: ['mail:a@b.c'] } as const;
   state.setJob('sync', { retries: 1, notify });
@@ -182,7 +182,7 @@ it('a run that a user stops before it has started is reported as stopped, and no
   expect(messagesOf(notifier)).toEqual(['a@b.c: sync did not run: stopped by ann before it had started']);
 });
 
-it('an execution that is stopped is reported once, although the job has retries', () => {
+it('an attempt that is stopped is reported once, although the job has retries', () => {
   const notifier = createNotifier();
   state.setJob('sync', { concurrency: 'replace', retries: 1 });
   state.launch('sync', 10);
@@ -400,7 +400,7 @@ describe('the result of a run decides who is notified', () => {
   it.each([
     ['kept', ['sync failed on n0: exit status 1']],
     ['stopped', ['sync was stopped by ann on n0']],
-  ] as const)('the end of a run is reported if its job was deleted and its executions were %s', (running, expected) => {
+  ] as const)('the end of a run is reported if its job was deleted and its attempts were %s', (running, expected) => {
     const notifier = createNotifier();
     state.setJob('sync', { notify });
     state.launch('sync', 10);

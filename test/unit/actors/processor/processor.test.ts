@@ -6,21 +6,13 @@ import { findPluginChanges } from '../../../../actors/api/problems/plugin-watch.
 import { limits, processorActor } from '../../../../actors/processor/actor.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
 import type {
-  ProcessedExecution,
+  ProcessedAttempt,
   ProcessorCommand,
   ProcessorEvent,
   ProcessorMessage,
 } from '../../../../actors/processor/protocol.ts';
 import type { Processor } from '../../../../actors/processor/types.ts';
-import {
-  type ExecutionId,
-  executionId,
-  jobName,
-  nodeName,
-  stamp,
-  wallMs,
-  wallNs,
-} from '../../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { pluginFailureGauge, withheldOutput } from '../../../../src/state/outputs/withheld-output.ts';
@@ -30,8 +22,8 @@ import { sendingOptions } from '../../../support/fakes/sending.ts';
 
 const bytes = (content: string): Uint8Array => Buffer.from(content);
 const text = (content: Uint8Array): string => Buffer.from(content).toString();
-const idOf = (number: number): ExecutionId =>
-  executionId(stamp(1_795_244_843_641_123_576n + BigInt(number)), nodeName('n0'));
+const idOf = (number: number): AttemptId =>
+  attemptIdOf(stamp(1_795_244_843_641_123_576n + BigInt(number)), nodeName('n0'));
 
 const command = (number: number, processors: ProcessorCommand['processors'], output = 'hi\n'): ProcessorCommand => ({
   type: 'process',
@@ -51,7 +43,7 @@ const command = (number: number, processors: ProcessorCommand['processors'], out
 
 /** A processor that immediately appends a letter to the output, and records its calls. */
 class Appending implements Processor {
-  readonly calls: { readonly execution: ProcessedExecution; readonly config: Readonly<Record<string, string>> }[] = [];
+  readonly calls: { readonly execution: ProcessedAttempt; readonly config: Readonly<Record<string, string>> }[] = [];
   readonly #letter: string;
 
   constructor(letter: string) {
@@ -59,7 +51,7 @@ class Appending implements Processor {
   }
 
   process(
-    execution: ProcessedExecution,
+    execution: ProcessedAttempt,
     config: Readonly<Record<string, string>>,
     done: (output: Uint8Array) => void,
   ): void {
@@ -86,7 +78,7 @@ function startActor(processors: Record<string, Processor>): ActorHarness<Process
   return harness;
 }
 
-const answers = (harness: ActorHarness<ProcessorMessage>): [ExecutionId, string][] =>
+const answers = (harness: ActorHarness<ProcessorMessage>): [AttemptId, string][] =>
   harness.messages<ProcessorEvent>('dispatcher').map(({ id, output }) => [id, text(output)]);
 
 describe('the output of a run', () => {
@@ -206,8 +198,8 @@ describe('many simultaneous outputs', () => {
   it('many outputs are processed with limited concurrency, and each is returned exactly once', () => {
     const pending: (() => void)[] = [];
     const slow: Processor = {
-      process: (execution, _config, done) => {
-        pending.push(() => done(execution.output));
+      process: (attempt, _config, done) => {
+        pending.push(() => done(attempt.output));
       },
     };
     const harness = startActor({ slow });
@@ -230,8 +222,8 @@ describe('many simultaneous outputs', () => {
   it('all waiting outputs are processed before the node stops', async () => {
     const pending: (() => void)[] = [];
     const slow: Processor = {
-      process: (execution, _config, done) => {
-        pending.push(() => done(execution.output));
+      process: (attempt, _config, done) => {
+        pending.push(() => done(attempt.output));
       },
     };
     const harness = startActor({ slow });

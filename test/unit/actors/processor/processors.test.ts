@@ -5,9 +5,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createFilesProcessor, createLogProcessor, createSyslogProcessor } from '../../../../actors/processor/logs.ts';
 import { createPluginProcessor } from '../../../../actors/processor/plugin.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessedExecution } from '../../../../actors/processor/protocol.ts';
+import type { ProcessedAttempt } from '../../../../actors/processor/protocol.ts';
 import type { Processor } from '../../../../actors/processor/types.ts';
-import { type ExecutionId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import type { PluginRunner } from '../../../../src/executors/plugins/types.ts';
 import { processorNames } from '../../../../src/state/jobs/executors.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -16,8 +16,8 @@ import { sendingOptions } from '../../../support/fakes/sending.ts';
 const bytes = (content: string): Uint8Array => Buffer.from(content);
 const text = (content: Uint8Array): string => Buffer.from(content).toString();
 
-const execution = (changes: Partial<ProcessedExecution> = {}): ProcessedExecution => ({
-  id: '1795244843641123576-n0' as ExecutionId,
+const attempt = (changes: Partial<ProcessedAttempt> = {}): ProcessedAttempt => ({
+  id: '1795244843641123576-n0' as AttemptId,
   job: jobName('job1'),
   success: true,
   output: bytes('hi\n'),
@@ -30,9 +30,9 @@ const execution = (changes: Partial<ProcessedExecution> = {}): ProcessedExecutio
   ...changes,
 });
 
-const run = (processor: Processor, config: Record<string, string>, changes: Partial<ProcessedExecution> = {}) =>
+const run = (processor: Processor, config: Record<string, string>, changes: Partial<ProcessedAttempt> = {}) =>
   new Promise<string>((resolve) => {
-    processor.process(execution(changes), { ...config, reporting_node: 'n0' }, (output) =>
+    processor.process(attempt(changes), { ...config, reporting_node: 'n0' }, (output) =>
       resolve(text(output ?? expect.fail('it has failed'))),
     );
   });
@@ -95,7 +95,7 @@ describe('the log processor', () => {
 describe('the files processor', () => {
   const processor = (): Processor => createFilesProcessor(harness.context.log);
 
-  it('the files processor creates its folder, and names the file after the execution', async () => {
+  it('the files processor creates its folder, and names the file after the attempt', async () => {
     const logs = join(folder, 'a', 'b');
     const path = `${logs}/1795244843641123576-n0.log`;
     expect(await run(processor(), { log_dir: logs, forward: 'false' })).toBe(path);
@@ -122,9 +122,9 @@ describe('the files processor', () => {
     );
   });
 
-  it('the files processor writes to its folder, even if the execution ID contains slashes', async () => {
+  it('the files processor writes to its folder, even if the attempt ID contains slashes', async () => {
     const path = `${folder}/1-.._.._x.log`;
-    expect(await run(processor(), { log_dir: folder, forward: '0' }, { id: '1-../../x' as ExecutionId })).toBe(path);
+    expect(await run(processor(), { log_dir: folder, forward: '0' }, { id: '1-../../x' as AttemptId })).toBe(path);
     expect(readFileSync(path, 'utf8')).toBe('hi\n');
   });
 });
@@ -200,7 +200,7 @@ it('a processor plugin gets an ID of the launch that is the same for all attempt
     load: async () => runner,
   });
   expect(
-    await run(processor, {}, { id: '1795244849999999999-n0' as ExecutionId, runStamp: stamp(1795244843641123576n) }),
+    await run(processor, {}, { id: '1795244849999999999-n0' as AttemptId, runStamp: stamp(1795244843641123576n) }),
   ).toBe('hi\n');
   expect(messages).toMatchObject([{ execution: '1795244849999999999-n0', group: '1795244843641123576' }]);
 });

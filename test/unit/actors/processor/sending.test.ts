@@ -2,15 +2,15 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { decodeMulti, encode } from '@msgpack/msgpack';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessedExecution } from '../../../../actors/processor/protocol.ts';
+import type { ProcessedAttempt } from '../../../../actors/processor/protocol.ts';
 import type { Processor } from '../../../../actors/processor/types.ts';
-import { type ExecutionId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { sendFluent } from '../../../../src/notifications/fluent.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { RecordingSenders, sendingOptions } from '../../../support/fakes/sending.ts';
 
-const failed: ProcessedExecution = {
-  id: '1795244843641123576-n0' as ExecutionId,
+const failed: ProcessedAttempt = {
+  id: '1795244843641123576-n0' as AttemptId,
   job: jobName('job1'),
   success: false,
   output: Buffer.from('exit status 1\n<no>\n'),
@@ -36,7 +36,7 @@ beforeEach(() => {
   processors = createProcessors({ ...options, stdout: print, stderr: print });
 });
 
-const run = (name: string, config: Record<string, string>, changes: Partial<ProcessedExecution> = {}) =>
+const run = (name: string, config: Record<string, string>, changes: Partial<ProcessedAttempt> = {}) =>
   new Promise<string>((resolve) => {
     const done = (output: Uint8Array | null): void =>
       resolve(Buffer.from(output ?? expect.fail('it has failed')).toString());

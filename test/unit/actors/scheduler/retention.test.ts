@@ -55,7 +55,7 @@ class World {
 }
 
 describe('RetentionSchedule', () => {
-  it('prunes nothing while no execution exceeds the maximum age or count', () => {
+  it('prunes nothing while no attempt exceeds the maximum age or count', () => {
     const world = new World();
     world.state.setJob('plain');
     world.state.setJob('aged', { retention: { count: 5, age: '1h' } });
@@ -69,7 +69,7 @@ describe('RetentionSchedule', () => {
 
   it('prunes repeatedly until a lowered or removed retention count is reached', () => {
     const world = new World();
-    const count = runLimits.executionsPerJob + limits.executionsPerPrune + 10;
+    const count = runLimits.attemptsPerJob + limits.attemptsPerPrune + 10;
     // By default, a job on all nodes keeps the latest attempt of each.
     const tags = { role: `db:${count}` };
     world.state.setJob('a', { tags, retention: { count, age: null } });
@@ -78,7 +78,7 @@ describe('RetentionSchedule', () => {
     world.look();
     world.state.setJob('a', { tags });
     expect(world.pass(5).length).toBeGreaterThan(0);
-    expect(world.state.executions('a')).toHaveLength(runLimits.executionsPerJob);
+    expect(world.state.executions('a')).toHaveLength(runLimits.attemptsPerJob);
     expect(world.pass(5)).toEqual([]);
   });
 
@@ -97,7 +97,7 @@ describe('RetentionSchedule', () => {
     expect(checked.flat()).toEqual(names);
   });
 
-  it('prunes all finished executions above the maximum age or count, except the latest run, after any sequence of events', () => {
+  it('prunes all finished attempts above the maximum age or count, except the latest run, after any sequence of events', () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant('pass' as const), seconds: fc.integer({ min: 1, max: 30 }) }),
       fc.record({ type: fc.constantFrom('open' as const, 'end' as const, 'run' as const) }),
@@ -147,8 +147,8 @@ describe('RetentionSchedule', () => {
         expect(older.length === 0 || records.length <= retention.count).toBe(true);
         expect(retention.age === null ? [] : older).toEqual([]);
         expect(state.job('a')).toMatchObject({
-          executionsKept: records.length,
-          executionsRunning: running,
+          attemptsKept: records.length,
+          attemptsRunning: running,
           successCount: ended,
         });
       }),

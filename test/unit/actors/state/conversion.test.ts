@@ -20,7 +20,7 @@ import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts'
 import { readTimeline } from '../../../support/state/timeline.ts';
 
 /**
- * The state that commit 09219287 has stored for these jobs. `few` has run five times, and retains two executions. `mixed`
+ * The state that commit 09219287 has stored for these jobs. `few` has run five times, and retains two attempts. `mixed`
  * has run on two nodes, was lost, and then had no node. `retried` has succeeded with a retry, and waits for another one.
  * `busy` is running, and has skipped a run. `gone` was deleted during its second run. `order` has two planned runs, of
  * which one could not start.

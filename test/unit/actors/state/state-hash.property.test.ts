@@ -12,7 +12,7 @@ import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { RecordSum, type StateHash } from '../../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../support/fakes/memory-store.ts';
 import { NODE, submitted, T0 } from '../../../support/state/state-harness.ts';
 import { readTimeline } from '../../../support/state/timeline.ts';
@@ -25,7 +25,7 @@ const targets = fc
   .map((nodes) => nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) })));
 const pauseId = fc.constantFrom('p1', 'p2');
 
-/** Ends all running executions. Which ones these are depends on the earlier commands. */
+/** Ends all running attempts. Which ones these are depends on the earlier commands. */
 interface FinishAll {
   readonly type: 'finishAll';
   readonly outcome: 'success' | 'failed';
@@ -124,7 +124,7 @@ class Server {
   command(step: Command | FinishAll): Command {
     if (step.type !== 'finishAll') return step;
     const items: Extract<Command, { type: 'finish' }>['items'][number][] = [];
-    this.reader.eachOpenExecution(({ job, stamp, node, startedAtNs }) => {
+    this.reader.eachOpenAttempt(({ job, stamp, node, startedAtNs }) => {
       const common = { job, stamp, node, startedAtNs, finishedAtNs: startedAtNs, droppedBytes: 0 };
       items.push({ ...common, outcome: step.outcome, output: new Uint8Array(3), retryAtMs: T0 });
     });
@@ -185,7 +185,7 @@ describe('the state hash', () => {
     expect(second.read()).toEqual(first.read());
   });
 
-  it('has no outdated entries in the timeline if a lost execution is corrected in the batch that ends its run', () => {
+  it('has no outdated entries in the timeline if a lost attempt is corrected in the batch that ends its run', () => {
     const server = new Server();
     const nowNs = wallNsOf(T0);
     const targets = ['n0', 'n1'].map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
@@ -193,7 +193,7 @@ describe('the state hash', () => {
     server.apply([{ type: 'setJob', nowMs: T0, job: submitted('a'), next: null }], 0);
     server.apply([{ type: 'run', nowNs, name: jobName('a'), targets }], 0);
     const finish = (at: number, outcome: 'success' | 'lost'): Command => {
-      const { job, stamp, node } = server.reader.executions(jobName('a'))[at] as ExecutionRecord;
+      const { job, stamp, node } = server.reader.executions(jobName('a'))[at] as AttemptRecord;
       const times = { startedAtNs: nowNs, finishedAtNs: nowNs, retryAtMs: T0 };
       const item = { job, stamp, node, ...times, outcome, output: new Uint8Array(0), droppedBytes: 0 };
       return { type: 'finish', nowNs, items: [item] };

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { definition, limits, type SendFailure } from '../../../../actors/tracer/actor.ts';
 import type { Span } from '../../../../actors/tracer/otlp.ts';
 import type { TracerCommand } from '../../../../actors/tracer/protocol.ts';
-import { executionId, jobName, logIndex, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { attemptIdOf, jobName, logIndex, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -10,8 +10,8 @@ import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 const node = nodeName('n0');
 
 const ended = (at: number): Change => ({
-  type: 'executionEnded',
-  id: executionId(stamp(BigInt(at)), node),
+  type: 'attemptEnded',
+  id: attemptIdOf(stamp(BigInt(at)), node),
   job: jobName('backup'),
   runStamp: stamp(BigInt(at)),
   outcome: 'success',

@@ -6,7 +6,7 @@ import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.t
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import type { LogCommand } from '../../../../actors/log/protocol.ts';
 import { messageRows } from '../../../../actors/transport/message-registry.ts';
-import { type ExecutionId, epoch, monoMs, nodeName, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, epoch, monoMs, nodeName, wallNs } from '../../../../src/common/units.ts';
 import { encodePlainFrame } from '../../../../src/encoding/frames.ts';
 import type { AskOutcome, Ref } from '../../../../src/runtime/types.ts';
 import type { KeyPair } from '../../../../src/security/certificates.ts';
@@ -118,9 +118,9 @@ describe('links over TLS', () => {
     } as const;
     agent.act('executor', (context) => {
       context.send(dispatcher('s'), { ...renewal, node: nodeName('s') });
-      context.send(dispatcher('s'), { type: 'startAcknowledged', id: '5-s' as ExecutionId, startedAtNs: wallNs(1n) });
+      context.send(dispatcher('s'), { type: 'startAcknowledged', id: '5-s' as AttemptId, startedAtNs: wallNs(1n) });
       context.send(dispatcher('s'), renewal);
-      context.send(dispatcher('s'), { type: 'startAcknowledged', id: '5-a' as ExecutionId, startedAtNs: wallNs(1n) });
+      context.send(dispatcher('s'), { type: 'startAcknowledged', id: '5-a' as AttemptId, startedAtNs: wallNs(1n) });
     });
     await server.until(() => server.received('dispatcher').length === 2);
     expect(server.received('dispatcher').map(({ message }) => message)).toEqual([
@@ -131,7 +131,7 @@ describe('links over TLS', () => {
     expect([...server.received('log'), ...server.received('executor')]).toEqual([]);
   });
 
-  it("an agent may report the end of another node's execution after it was asked to watch it", async () => {
+  it("an agent may report the end of another node's attempt after it was asked to watch it", async () => {
     const [server, agent] = [start('s', 'server'), start('a', 'agent')];
     await linkNodes(server, agent);
     const watched = nodeMessages.get('start')?.body as Extract<ExecutorCommand, { type: 'start' }>;
@@ -139,7 +139,7 @@ describe('links over TLS', () => {
     server.act('dispatcher', (context) => context.send(executor('a'), watched));
     await agent.until(() => agent.received('executor').length > 0);
     agent.act('executor', (context) => {
-      for (const id of ['6-b' as ExecutionId, watched.start.id]) context.send(dispatcher('s'), { ...finished, id });
+      for (const id of ['6-b' as AttemptId, watched.start.id]) context.send(dispatcher('s'), { ...finished, id });
     });
     await server.until(() => server.received('dispatcher').length > 0);
     expect(server.received('dispatcher').map(({ message }) => message)).toMatchObject([{ id: '5-b' }]);
@@ -149,7 +149,7 @@ describe('links over TLS', () => {
     const [server, agent] = [start('s', 'server'), start('a', 'agent')];
     await linkNodes(server, agent);
     const asked = ask(server, 'a');
-    const watch = { type: 'watchOutput', id: '1-a' as ExecutionId } as const;
+    const watch = { type: 'watchOutput', id: '1-a' as AttemptId } as const;
     server.act('dispatcher', (context) => context.send(executor('a'), watch));
     expect(await asked).toEqual({ ok: false, reason: 'rejected' });
     await agent.until(() => agent.received('executor').length > 0);

@@ -2,9 +2,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import type { TransportCommand } from '../../../../actors/transport/protocol.ts';
-import { type ExecutionId, executionId, nodeName, stamp, term, wallNs } from '../../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf, nodeName, stamp, term, wallNs } from '../../../../src/common/units.ts';
 import { type AskOutcome, localRef, type Ref } from '../../../../src/runtime/types.ts';
-import type { BusyExecution } from '../../../../src/state/runs/attempts/node-messages.ts';
+import type { BusyAttempt } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { LinkedNode, linkNodes, memberOf } from '../../../support/cluster/linked-node.ts';
 import { Passage } from '../../../support/cluster/passage.ts';
 
@@ -42,7 +42,7 @@ async function startApart(): Promise<{ a: LinkedNode; b: LinkedNode; passage: Pa
 }
 
 const watchOutput = (node: string, id: string, from: LinkedNode): void =>
-  from.act('dispatcher', (context) => context.send(executor(node), { type: 'watchOutput', id: id as ExecutionId }));
+  from.act('dispatcher', (context) => context.send(executor(node), { type: 'watchOutput', id: id as AttemptId }));
 
 const idsAt = (node: LinkedNode): string[] =>
   node.received('executor').map(({ message }) => (message as { readonly id: string }).id);
@@ -67,7 +67,7 @@ describe.each([
       dispatcher: { actor: 'dispatcher', node: 'a' },
     });
 
-    const id = executionId(stamp(5n), nodeName('b'));
+    const id = attemptIdOf(stamp(5n), nodeName('b'));
     const finished = {
       type: 'executionFinished',
       id,
@@ -86,13 +86,10 @@ describe.each([
   it('actors on different nodes can reply to requests', async () => {
     const [a, b] = [start('a', { keys }), start('b', { keys })];
     await linkNodes(a, b);
-    const outcomes: AskOutcome<readonly BusyExecution[]>[] = [];
+    const outcomes: AskOutcome<readonly BusyAttempt[]>[] = [];
     a.act('api', (context) =>
-      context.ask<DispatcherCommand, readonly BusyExecution[]>(
-        dispatcher('b'),
-        { type: 'listBusy' },
-        5_000,
-        (outcome) => outcomes.push(outcome),
+      context.ask<DispatcherCommand, readonly BusyAttempt[]>(dispatcher('b'), { type: 'listBusy' }, 5_000, (outcome) =>
+        outcomes.push(outcome),
       ),
     );
     const { message, reply } = await b.until(() => b.received('dispatcher')[0]);
@@ -143,13 +140,10 @@ describe('a link between nodes', () => {
 
   it('a broken link is reported, fails pending requests, and is restored', async () => {
     const { a, b, passage } = await startApart();
-    const outcomes: AskOutcome<readonly BusyExecution[]>[] = [];
+    const outcomes: AskOutcome<readonly BusyAttempt[]>[] = [];
     a.act('api', (context) =>
-      context.ask<DispatcherCommand, readonly BusyExecution[]>(
-        dispatcher('b'),
-        { type: 'listBusy' },
-        60_000,
-        (outcome) => outcomes.push(outcome),
+      context.ask<DispatcherCommand, readonly BusyAttempt[]>(dispatcher('b'), { type: 'listBusy' }, 60_000, (outcome) =>
+        outcomes.push(outcome),
       ),
     );
     await b.until(() => b.received('dispatcher').length === 1);
@@ -237,7 +231,7 @@ describe('a link between nodes', () => {
       a.act('executor', (context) =>
         context.send(dispatcher('b'), {
           type: 'executionFinished',
-          id: `${id}-a` as ExecutionId,
+          id: `${id}-a` as AttemptId,
           job: null,
           startedAtNs: wallNs(1n),
           finishedAtNs: wallNs(2n),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { executionLimits } from '../../../../src/executors/limits.ts';
+import { attemptLimits } from '../../../../src/executors/limits.ts';
 import { OutputDrain } from '../../../../src/executors/output-drain.ts';
 import { HeldTimers } from '../../../support/fakes/held-timers.ts';
 
@@ -8,7 +8,7 @@ it.each([
   ['writes for a while', 3, 1_000],
   ['never stops writing', Number.POSITIVE_INFINITY, 10_000],
 ])('stops waiting for a daemon that keeps the output open and %s', async (_, writes, expectedMs) => {
-  const { outputDrainMs } = executionLimits;
+  const { outputDrainMs } = attemptLimits;
   const timers = new HeldTimers([outputDrainMs]);
   const drain = new OutputDrain(timers);
   let [isOver, rounds] = [false, 0];

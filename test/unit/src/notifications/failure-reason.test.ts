@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import { endingOf } from '../../../../src/notifications/failure-reason.ts';
-import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import { createMessages } from '../../../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../../../src/notifications/settings.ts';
 import { readRecipient } from '../../../../src/state/notifications/recipients.ts';
 
-const run: NotifiedExecution = {
+const run: NotifiedAttempt = {
   job: jobName('backup'),
   node: nodeName('n0'),
   attempt: 1,

@@ -3,7 +3,7 @@ import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/comm
 import { describeFailure } from '../../../../src/notifications/ending-texts.ts';
 import { chatText, mailTexts, slackText, titleOf } from '../../../../src/notifications/message-texts.ts';
 import { messageText, summaryLine } from '../../../../src/notifications/named-webhooks.ts';
-import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../../src/notifications/notification.ts';
 import {
   deadlineNotification,
   failureNotification,
@@ -28,7 +28,7 @@ const zone = { name: 'Europe/Berlin', offsetMs: () => 3_600_000 };
 const times = new LocalTimes(zone, at('08:00:00'), 'minute');
 const label = { title: 'backup', times };
 const job = jobName('backup');
-const run: NotifiedExecution = {
+const run: NotifiedAttempt = {
   id: '1-db1',
   job,
   node: nodeName('db1'),
@@ -40,9 +40,9 @@ const run: NotifiedExecution = {
   outcome: 'failed',
   output: 'exit status 3\ncopying\ndisk full\n',
 };
-const success: NotifiedExecution = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
-const lost: NotifiedExecution = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };
-const open: NotifiedExecution = { ...success, outcome: 'running', finishedAtNs: wallNsOf(wallMs(0)), output: '' };
+const success: NotifiedAttempt = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
+const lost: NotifiedAttempt = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };
+const open: NotifiedAttempt = { ...success, outcome: 'running', finishedAtNs: wallNsOf(wallMs(0)), output: '' };
 const skipped = {
   job,
   kind: 'skipped',

@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
-import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../../src/notifications/notification.ts';
 import {
   deadlineNotification,
   failureNotification,
@@ -135,7 +135,7 @@ const services: Readonly<Record<string, (request: Received) => Response>> = {
 };
 
 const output = `exit status 3\n${'"quoted" ``` <b>*bold*</b> @everyone \u001b[31mü😀\u0007\n'.repeat(2_000)}`;
-const run: NotifiedExecution = {
+const run: NotifiedAttempt = {
   id: '1-n0',
   job: jobName(`backup-${'x'.repeat(505)}`),
   runStamp: stamp(1n),

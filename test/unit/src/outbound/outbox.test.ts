@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type ExecutionId, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
+import { type AttemptId, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { type BulkMessage, limits, Outbox } from '../../../../src/outbound/outbox.ts';
 import { PIECE_BYTES, Tunnel, limits as tunnelLimits } from '../../../../src/outbound/tunnel.ts';
 
@@ -26,9 +26,9 @@ class Line {
     this.pass(STEP_MS);
   }
 
-  add(kind: BulkMessage['kind'], execution: string, bytes: number): void {
-    const message = Buffer.from(`${kind} ${execution}`.padEnd(bytes));
-    this.outbox.add({ kind, execution: execution as ExecutionId, server, message }, this.nowMs);
+  add(kind: BulkMessage['kind'], attempt: string, bytes: number): void {
+    const message = Buffer.from(`${kind} ${attempt}`.padEnd(bytes));
+    this.outbox.add({ kind, execution: attempt as AttemptId, server, message }, this.nowMs);
   }
 
   renewLease(): void {
@@ -96,8 +96,8 @@ describe('on a line of 1 Mbit/s', () => {
     const line = new Line(ONE_MBIT);
     line.add('result', 'a', 100_000);
     line.pass(5_000);
-    for (const execution of ['a', 'b']) line.add('result', execution, 100_000);
-    line.outbox.committed(['b' as ExecutionId]);
+    for (const attempt of ['a', 'b']) line.add('result', attempt, 100_000);
+    line.outbox.committed(['b' as AttemptId]);
     line.pass(5_000);
     expect(line.names).toEqual(['result a', 'result a']);
   });
@@ -105,12 +105,12 @@ describe('on a line of 1 Mbit/s', () => {
   it('a short rest of an output stays in front of its result, and a long one is dropped', () => {
     const line = new Line(ONE_MBIT);
     line.add('result', 'first', 200_000);
-    for (const [execution, bytes] of [
+    for (const [attempt, bytes] of [
       ['short', 100],
       ['long', 200_000],
     ] as const) {
-      line.add('last', execution, bytes);
-      line.add('result', execution, 100);
+      line.add('last', attempt, bytes);
+      line.add('result', attempt, 100);
     }
     line.pass(10_000);
     expect(line.names).toEqual(['result first', 'last short', 'result short', 'result long']);

@@ -41,7 +41,7 @@ describe('the runs that can be stopped together', () => {
     expect(jobWords(runs)).toEqual(['backup', 'report (2 runs)']);
   });
 
-  it('a run has ended as soon as none of its executions is running', () => {
+  it('a run has ended as soon as none of its attempts is running', () => {
     const all = activeRunsIn(
       [running('report', '1'), running('report', '1', 'b'), running('backup', '2')],
       ['report', 'backup'],

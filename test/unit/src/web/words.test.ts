@@ -217,7 +217,7 @@ describe('whether a job works', () => {
   });
 });
 
-it('the history of a job has a bar for each missed run, between those of its executions', () => {
+it('the history of a job has a bar for each missed run, between those of its attempts', () => {
   const runs = ['12:00', '08:00'].map(
     (time) => ({ state: 'succeeded', started_at: `2027-01-10T${time}:00Z` }) as const,
   );
@@ -280,7 +280,7 @@ describe('the state shown for a job', () => {
     ['lost', 'lost', false, [run('lost')]],
     ['stopped', 'stopped', false, [run('failed', { stop: 'request' })]],
     ['failed', 'failed', false, [run('failed')]],
-    ['unrepeated', 'partly_done', false, [run('succeeded')]],
+    ['notDone', 'partly_done', false, [run('succeeded')]],
     ['succeeded', 'fine', false, [run('succeeded')]],
     ['fresh', 'new', false, []],
   ] as const)('is %s', (state, verdict, disabled, runs) => {

@@ -13,7 +13,7 @@ import { historyOf, isUnwell, nextRun } from '../../../format/job-state.ts';
 import { runState } from '../../../format/shown-run.ts';
 import { stateWords } from '../../../format/states.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
-import { isExecution, lastAttemptsOf } from '../../jobs/job/runs.tsx';
+import { isAttempt, lastAttemptsOf } from '../../jobs/job/runs.tsx';
 
 /** A definition that a job has had. */
 export interface Version {
@@ -32,12 +32,12 @@ export function useVersions(job: string): readonly Version[] {
   );
   const changes = isPrevious ? [] : (answer?.body ?? []);
   const exists = changes.length > 0 && changes[0]?.type !== 'deleted';
-  const executions = useLiveQuery(
+  const attempts = useLiveQuery(
     'GET /v1/executions',
     { job, _end: maxRetentionCount },
     { concerns: (event) => event.job === job && event.topic === 'execution', restMs: 5_000, isOff: !exists },
   );
-  const runs = executions.answer && lastAttemptsOf(executions.answer.body.filter(isExecution));
+  const runs = attempts.answer && lastAttemptsOf(attempts.answer.body.filter(isAttempt));
   return changes.map((change, index) => {
     const fromMs = change.at === null ? 0 : Date.parse(change.at);
     const toMs = index === 0 ? Number.POSITIVE_INFINITY : Date.parse(changes[index - 1]?.at ?? '');

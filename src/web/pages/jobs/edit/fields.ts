@@ -2,7 +2,7 @@ import type { Job } from '../../../../../dist/api-types.d.ts';
 import { defaultExpectCode } from '../../../../state/jobs/definition/http-config.ts';
 import { endOfHours } from '../../../../state/jobs/job-fields.ts';
 import { headerRows, type Row, variableRows } from '../../../../state/jobs/spelling/rows.ts';
-import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
+import { attemptsPerJob, catchupCap } from '../../../api/server-limits.ts';
 import { capital, locale } from '../../../format/formats.ts';
 import { hoursWords } from '../../../format/hours.ts';
 import {
@@ -740,13 +740,13 @@ const sections: readonly Section[] = [
   },
   {
     title: 'History and labels',
-    none: `The last ${executionsPerJob} runs are stored`,
+    none: `The last ${attemptsPerJob} runs are stored`,
     fields: [
       {
         path: 'retention.count',
         label: 'Stored runs',
         kind: 'number',
-        empty: `${executionsPerJob}, unless an age is set`,
+        empty: `${attemptsPerJob}, unless an age is set`,
       },
       { path: 'retention.age', label: 'Stored for', kind: 'duration', empty: 'no limit', example: '30 days' },
       { path: 'owner_email', label: "Owner's email", words: (address) => address },

@@ -152,7 +152,7 @@ function Copy({ label, text }: { readonly label: string; readonly text: string }
 const outcomeStates: Readonly<Record<Arrivals['requests'][number]['outcome'], StateName>> = {
   started: 'succeeded',
   waiting: 'waiting',
-  not_done: 'unrepeated',
+  not_done: 'notDone',
   duplicate: 'skipped',
   ignored: 'skipped',
   skipped: 'skipped',

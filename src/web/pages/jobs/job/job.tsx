@@ -7,7 +7,7 @@ import { bindingTag } from '../../../../state/nodes/targets.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { allows } from '../../../api/offers.ts';
-import { executionsPerJob } from '../../../api/server-limits.ts';
+import { attemptsPerJob } from '../../../api/server-limits.ts';
 import { useNodeMatches } from '../../../api/targets.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
@@ -45,7 +45,7 @@ import { OutputPane } from './output.tsx';
 import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
 import { Rename } from './rename.tsx';
-import { isExecution, isUnrun, isWaiting, lastAttemptsOf, Runs } from './runs.tsx';
+import { isAttempt, isUnrun, isWaiting, lastAttemptsOf, Runs } from './runs.tsx';
 import { Script } from './script.tsx';
 import { Status } from './status.tsx';
 import { Warnings } from './warnings.tsx';
@@ -330,25 +330,25 @@ function RunAgain({ execution, ...others }: AgainProps) {
 }
 
 /**
- * Loads the stored executions, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
+ * Loads the stored attempts, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
  * a run, which may be an older one.
  */
 function useRuns({ name, retention, per_node: isOff = false }: ListedJob, isLinked: boolean) {
   const [all, setAll] = useState(false);
   const [needsAll] = useState(isLinked);
-  const kept = retention?.count ?? executionsPerJob;
+  const kept = retention?.count ?? attemptsPerJob;
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   const query = { job: name, _end: all || needsAll ? kept : drawnRuns };
-  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500, isOff });
+  const attempts = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500, isOff });
   const unrunQuery = { job: name, _end: unrunLaunches } as const;
   const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns, isOff });
   const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns, isOff });
   const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns, isOff });
   const waiting = (queued.answer?.body ?? []).filter(isWaiting);
   const unrun = [...(missed.answer?.body ?? []), ...(skipped.answer?.body ?? [])].filter(isUnrun);
-  const { answer, error } = executions;
+  const { answer, error } = attempts;
   return {
-    runs: (answer?.body ?? []).filter(isExecution),
+    runs: (answer?.body ?? []).filter(isAttempt),
     unrun,
     waiting,
     all,

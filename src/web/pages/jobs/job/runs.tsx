@@ -20,9 +20,9 @@ import { waitingSentence } from '../../../format/waiting.ts';
 
 type Entry = Operations['GET /v1/executions']['answer'][number];
 
-export const isExecution = (entry: Entry): entry is RecentExecution => 'id' in entry;
+export const isAttempt = (entry: Entry): entry is RecentExecution => 'id' in entry;
 export const isUnrun = (entry: Entry): entry is UnrunLaunch => 'count' in entry;
-/** Whether a run waits for its first attempt. Failed runs with a pending retry are listed with their last execution. */
+/** Whether a run waits for its first attempt. Failed runs with a pending retry are listed with their last attempt. */
 export const isWaiting = (entry: Entry): entry is WaitingExecution =>
   entry.state === 'waiting' && !('id' in entry) && 'due_at' in entry && entry.attempts === undefined;
 

@@ -25,7 +25,7 @@ import {
   titleOf,
   workOf,
 } from '../../problems/words.ts';
-import { NotRepeated, useNotRepeated } from '../../reruns/not-repeated.tsx';
+import { NotDoneList, useNotDone } from '../../reruns/not-done.tsx';
 import { failingWords, RerunFailing } from './nodes/failing-nodes.tsx';
 import { shownNodeStates } from './nodes/use-nodes.ts';
 import { Repair, UndoneWords } from './undone-work.tsx';
@@ -48,14 +48,14 @@ const tones: Partial<Record<StateName, string>> = {
   missed: 'warn',
   late: 'warn',
   blocked: 'warn',
-  unrepeated: 'warn',
+  notDone: 'warn',
 };
 
 /** What is wrong with a job, and the one button that repairs it. */
 export function Status(props: Props) {
   const { job, latest, nodes, children } = props;
   const [isListed, setListed] = useState(false);
-  const undone = useNotRepeated({ job: job.name, earlier: false }).answer?.body;
+  const undone = useNotDone({ job: job.name, earlier: false }).answer?.body;
   const { state, title, details, cause } = useHeadline(props);
   const mayRerunNodes = allows(nodes, 'rerun_failed_nodes');
   const tone = cause?.acknowledged ? '' : (tones[state] ?? '');
@@ -83,7 +83,7 @@ export function Status(props: Props) {
         </div>
         {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}
       </section>
-      {isListed && <NotRepeated scope={{ job: job.name }} className="card" hasButton={mayRerunNodes} />}
+      {isListed && <NotDoneList scope={{ job: job.name }} className="card" hasButton={mayRerunNodes} />}
     </>
   );
 }

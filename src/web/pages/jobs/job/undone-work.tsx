@@ -2,7 +2,7 @@ import type { ListedJob, Operations } from '../../../../../dist/api-types.d.ts';
 import { allows } from '../../../api/offers.ts';
 import { countText } from '../../../format/formats.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
-import { RerunButton, rerunLabel, useAskedFor } from '../../reruns/not-repeated.tsx';
+import { RerunButton, rerunLabel, useAskedFor } from '../../reruns/not-done.tsx';
 
 type Undone = Operations['GET /v1/not-repeated-runs']['answer'];
 

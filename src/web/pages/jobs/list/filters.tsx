@@ -27,7 +27,7 @@ const states: readonly (readonly [label: string, state: StateName, part: Partial
   ['Failing', 'failed', { status: 'failed' }],
   ['Partly failing', 'partly', { status: 'partially_failed' }],
   ['Blocked', 'blocked', { work: 'blocked' }],
-  ['Not done', 'unrepeated', { work: 'not_repeated' }],
+  ['Not done', 'notDone', { work: 'not_repeated' }],
   ['Not run yet', 'fresh', { status: 'untriggered' }],
   ['Disabled', 'disabled', { disabled: true }],
 ];

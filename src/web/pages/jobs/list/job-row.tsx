@@ -67,7 +67,7 @@ export const JobRow = memo(function JobRow(props: Props) {
       <td className="cell-name">
         {isWhole ? <State state={state} label={jobStateWords(state, job)} iconOnly /> : <StateIcon state={state} />}
         <NameLink name={name}>{job.displayname || name}</NameLink>
-        {isWhole && job.runs_not_done !== undefined && <Unrepeated job={job} count={job.runs_not_done} />}
+        {isWhole && job.runs_not_done !== undefined && <NotDoneWork job={job} count={job.runs_not_done} />}
       </td>
       {isWhole ? (
         <Details {...props} />
@@ -82,7 +82,7 @@ export const JobRow = memo(function JobRow(props: Props) {
 });
 
 /** Shows how many runs of the job are not done. A click shows the plan of their rerun. */
-function Unrepeated({ job, count }: { readonly job: ListedJob; readonly count: number }) {
+function NotDoneWork({ job, count }: { readonly job: ListedJob; readonly count: number }) {
   const { name } = job;
   const mayRun = allows(job, 'rerun');
   const words = `${countText(count, 'run')} not done`;

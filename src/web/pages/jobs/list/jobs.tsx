@@ -16,7 +16,7 @@ import { BrokenChannels } from '../../notifications/undelivered.tsx';
 import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { useAttentionCounts } from '../../problems/count.tsx';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { RerunButton } from '../../reruns/not-done.tsx';
 import { dialog } from '../../reruns/start.ts';
 import { ConfirmDeletion } from './confirm-deletion.tsx';
 import { Empty } from './empty.tsx';
@@ -58,7 +58,7 @@ export function Jobs() {
    * of the names of all jobs.
    */
   const everySelected = selection.isWholeList && !listed.isPrevious ? selectionOf(filter) : null;
-  const unrepeated = filter.work === 'not_repeated' && total !== 0 ? selectionOf({ ...filter, work: null }) : null;
+  const notDone = filter.work === 'not_repeated' && total !== 0 ? selectionOf({ ...filter, work: null }) : null;
   const prefix = listedPrefix(useWho());
   const mayChange = useMay('POST /v1/bulk-changes/preview') === true;
   const mayRun = useMay('POST /v1/bulk-changes') === true;
@@ -109,8 +109,8 @@ export function Jobs() {
         <h1>Jobs</h1>
         <span className="quiet">{total?.toLocaleString(locale)}</span>
         <span className="push" />
-        {unrepeated !== null && (
-          <RerunButton asked={{ selector: selectorOf(listedOnly(unrepeated, prefix)) }} className="button">
+        {notDone !== null && (
+          <RerunButton asked={{ selector: selectorOf(listedOnly(notDone, prefix)) }} className="button">
             Rerun all…
           </RerunButton>
         )}

@@ -19,7 +19,7 @@ import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { RerunButton } from '../../reruns/not-done.tsx';
 import { ChosenJob } from './chosen-job.tsx';
 import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
@@ -39,10 +39,8 @@ function ChainOfRun({ run }: { readonly run: string }) {
   const prefersLog = useSearchParams()[0].has('log');
   const [first, ...others] = answer?.body.runs ?? [];
   if (first === undefined) return error && <Failure error={error} />;
-  const execution = prefersLog && others.length === 0 ? first.execution : undefined;
-  return (
-    <Redirect to={execution === undefined ? jobChainPath(first.job, run) : runPath(first.job, execution)} replace />
-  );
+  const attempt = prefersLog && others.length === 0 ? first.execution : undefined;
+  return <Redirect to={attempt === undefined ? jobChainPath(first.job, run) : runPath(first.job, attempt)} replace />;
 }
 
 const Failure = ({ error }: { readonly error: ApiError }) => (
@@ -165,7 +163,7 @@ function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly s
   const names = affected.map(({ name }) => name);
   return (
     <section className="notice chain-answer" aria-label="Not done">
-      <StateIcon state="unrepeated" />
+      <StateIcon state="notDone" />
       <p>In all, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
       {affected.some((job) => allows(job, 'rerun')) && (
         <RerunButton asked={{ selector: { names } }} className="button">

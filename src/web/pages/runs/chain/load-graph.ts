@@ -6,7 +6,7 @@ import { type GraphJob, linked } from './links.ts';
 /** Maximum number of jobs in the graph. If there were more, users couldn't tell them apart. */
 const shownJobs = 300;
 const askedAtOnce = 32;
-/** Number of latest executions to load per job. More than one is needed, because a job may run on several nodes. */
+/** Number of latest attempts to load per job. More than one is needed, because a job may run on several nodes. */
 const runsAsked = 10;
 
 export interface Graph {
@@ -15,7 +15,7 @@ export interface Graph {
   readonly isCut: boolean;
 }
 
-/** Loads a job of a chain with its latest executions. Returns null if the job must be left out. */
+/** Loads a job of a chain with its latest attempts. Returns null if the job must be left out. */
 async function loadLinkedJob(job: string, signal: AbortSignal): Promise<ListedJob | null> {
   try {
     return (await request('GET /v1/jobs/{job}', { path: { job }, query: { runs: runsAsked }, signal })).body;

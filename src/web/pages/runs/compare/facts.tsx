@@ -11,7 +11,7 @@ import { endWords } from '../../../format/problem.ts';
 import { runState, shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
-import { isExecution } from '../../jobs/job/runs.tsx';
+import { isAttempt } from '../../jobs/job/runs.tsx';
 import { different } from './different.ts';
 
 interface Fact {
@@ -169,7 +169,7 @@ function Choice({ run, isLeft }: { readonly run: RecentExecution; readonly isLef
   const [, setParameters] = useSearchParams();
   const concerns = (event: { readonly job?: string }): boolean => event.job === job;
   const { answer } = useLiveQuery('GET /v1/executions', { job, _end: offeredRuns }, { concerns });
-  const kept = (answer?.body ?? []).filter(isExecution);
+  const kept = (answer?.body ?? []).filter(isAttempt);
   const runs = kept.some((one) => one.id === id) ? kept : [run, ...kept];
   const choose = (chosen: string): void => {
     if (isLeft) setParameters({ with: chosen });

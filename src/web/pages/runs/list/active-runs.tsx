@@ -25,7 +25,7 @@ interface Props {
 }
 
 /**
- * Lists the running executions, or the waiting ones and the reasons why they wait. Running executions are sorted by
+ * Lists the running attempts, or the waiting ones and the reasons why they wait. Running attempts are sorted by
  * their start, oldest first, because old ones may be stuck.
  */
 export function ActiveRuns({ state, scope, page, show }: Props) {

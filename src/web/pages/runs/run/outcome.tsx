@@ -19,7 +19,7 @@ export interface RunProps {
   readonly runs: readonly RecentExecution[];
 }
 
-/** Returns the latest successful execution before this one. */
+/** Returns the latest successful attempt before this one. */
 export const lastGood = (run: RecentExecution, runs: readonly RecentExecution[]): RecentExecution | undefined =>
   runs.slice(runs.indexOf(run) + 1).find(({ state }) => state === 'succeeded');
 

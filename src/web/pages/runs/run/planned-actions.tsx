@@ -10,7 +10,7 @@ import { RetryNow } from '../../../components/retry-now.tsx';
 import { askToStop } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { DismissButton } from '../../reruns/dismiss.tsx';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { RerunButton } from '../../reruns/not-done.tsx';
 import type { Planned } from './use-planned-run.ts';
 
 interface Props extends Planned {

@@ -4,7 +4,7 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { allows } from '../../../api/offers.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { jobPath } from '../../../format/job-state.ts';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { RerunButton } from '../../reruns/not-done.tsx';
 
 type Attempt = Pick<RecentExecution, 'job_name' | 'run'>;
 

@@ -99,16 +99,16 @@ function LatestAttempt({ id, planned }: { readonly id: string; readonly planned:
 }
 
 /** Loads the attempts of a job, and finds the one with this ID. */
-function useAttempts(name: string, execution: string) {
+function useAttempts(name: string, attempt: string) {
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   // The ID of a run leads to its last attempt, because the lists begin with the latest one.
   const isShown = (entry: object): boolean =>
-    'id' in entry && 'run' in entry && [entry.id, entry.run].includes(execution);
+    'id' in entry && 'run' in entry && [entry.id, entry.run].includes(attempt);
   const recent = useLiveQuery('GET /v1/executions', { job: name, _end: recentRuns }, { concerns });
   const loaded = recent.isPrevious ? undefined : recent.answer?.body.filter((entry) => 'id' in entry);
   const shown = loaded?.find(isShown);
   const isOlder = loaded !== undefined && shown === undefined;
-  // A run on many nodes may have further executions.
+  // A run on many nodes may have further attempts.
   const isCutOff =
     shown !== undefined && recent.answer?.body.length === recentRuns && loaded?.at(-1)?.run === shown.run;
   const all = useLiveQuery(

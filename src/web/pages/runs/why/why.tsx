@@ -16,7 +16,7 @@ import { ownZone, writtenOffsetMs } from '../../../format/zone.ts';
 import { Undelivered } from '../../notifications/undelivered.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { DismissButton } from '../../reruns/dismiss.tsx';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { RerunButton } from '../../reruns/not-done.tsx';
 import { Around } from './around.tsx';
 import { Facts } from './facts.tsx';
 import { clockOf, dayOf } from './local-time.ts';
@@ -114,30 +114,30 @@ const useJob = (job: string) =>
   );
 
 /** Says whether the job works now, and whether the work of this time is still missing. */
-function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly explanation: Explanation }) {
+function Today({ explanation: { job, not_repeated: notDone } }: { readonly explanation: Explanation }) {
   const { answer, error, isPrevious } = useJob(job);
   const health = answer === undefined || error !== null || isPrevious ? undefined : healthWords[healthOf(answer.body)];
   return (
     <p>
-      {health} {unrepeated !== undefined && <span className="unrepeated">The work of this run is not done.</span>}
+      {health} {notDone !== undefined && <span className="notDone">The work of this run is not done.</span>}
     </p>
   );
 }
 
 /** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
 function Actions({ explanation }: { readonly explanation: Explanation }) {
-  const { job, at, actions, around, not_repeated: unrepeated, problem } = explanation;
+  const { job, at, actions, around, not_repeated: notDone, problem } = explanation;
   const [isAsking, setAsking] = useState(false);
   const run = around.find((one) => one.at === at)?.run;
   return (
     <div className="remedies">
-      {unrepeated !== undefined && actions.includes('rerun') && (
-        <RerunButton asked={{ runs: [unrepeated] }} className="button main">
+      {notDone !== undefined && actions.includes('rerun') && (
+        <RerunButton asked={{ runs: [notDone] }} className="button main">
           Rerun
         </RerunButton>
       )}
-      {unrepeated !== undefined && actions.includes('dismiss') && (
-        <DismissButton asked={{ runs: [unrepeated] }} count={1} className="button" />
+      {notDone !== undefined && actions.includes('dismiss') && (
+        <DismissButton asked={{ runs: [notDone] }} count={1} className="button" />
       )}
       {run !== undefined && (
         <Link className="button" href={runPath(run.job, run.execution)}>

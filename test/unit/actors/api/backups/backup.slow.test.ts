@@ -311,7 +311,7 @@ describe('a backup', () => {
     ]);
   });
 
-  it('running executions are restored as lost without being counted, and waiting executions are omitted', () => {
+  it('running attempts are restored as lost without being counted, and waiting attempts are omitted', () => {
     source.state.launch('never', 0);
     source.state.setJob('runs', { schedule: '@every 10s', retries: 2 });
     source.state.launch('runs', 70_000);
@@ -320,12 +320,12 @@ describe('a backup', () => {
     source.state.launch('runs', 80_000);
     const file = backupOf(source);
     restore(target, file);
-    const { errorCount, openRuns, executionsKept, executionsRunning } = target.state.job('runs');
-    expect({ errorCount, openRuns, executionsKept, executionsRunning }).toEqual({
+    const { errorCount, openRuns, attemptsKept, attemptsRunning } = target.state.job('runs');
+    expect({ errorCount, openRuns, attemptsKept, attemptsRunning }).toEqual({
       errorCount: 1,
       openRuns: 0,
-      executionsKept: 2,
-      executionsRunning: 0,
+      attemptsKept: 2,
+      attemptsRunning: 0,
     });
     const last = target.state.executions('runs').at(-1);
     expect(last?.state.result).toBe('lost');
@@ -346,7 +346,7 @@ describe('a backup', () => {
     );
   });
 
-  it('restores only future run times, continues @every intervals, and causes no duplicate execution IDs', () => {
+  it('restores only future run times, continues @every intervals, and causes no duplicate attempt IDs', () => {
     source.state.setJob('planned', {}, instantOfMs(wallMs(source.state.nowMs + 10_000)));
     const file = backupOf(source);
     target.state.nowMs = wallMs(source.state.nowMs - 3_600_000);
@@ -376,7 +376,7 @@ describe('a backup', () => {
     const job = target.state.job('z-parent');
     expect([job.schedule, job.owner, job.successCount]).toEqual(['@every 10s', '', 51]);
     expect(target.state.executions('z-parent')).toHaveLength(kept + 3);
-    expect(job.executionsKept).toBe(kept + 3);
+    expect(job.attemptsKept).toBe(kept + 3);
   });
 
   it('restarts the interval of a job whose schedule has changed since the backup', () => {
@@ -387,10 +387,10 @@ describe('a backup', () => {
     expect(target.state.job('planned').next).toEqual(instantOfMs(wallMs(target.state.nowMs + 10_000)));
   });
 
-  it('restores at most as many executions as a job may have', () => {
+  it('restores at most as many attempts as a job may have', () => {
     const { state } = source;
     state.setJob('busy', { schedule: '@every 1s' });
-    for (let round = 0; round < runLimits.executionsPerJob; round += 1) {
+    for (let round = 0; round < runLimits.attemptsPerJob; round += 1) {
       state.launch('busy', 1_000 * (round + 1));
       for (const record of state.running('busy')) state.finish(record, 'success');
     }
@@ -400,11 +400,11 @@ describe('a backup', () => {
     target.state.nowMs = wallMs(state.nowMs + 3_600_000);
     target.state.run('busy');
     for (const record of target.state.running('busy')) target.state.finish(record, 'success');
-    // Retention deletes in groups, so the job has one execution too many until the restore.
+    // Retention deletes in groups, so the job has one attempt too many until the restore.
     const before = target.state.executions('busy').slice(1);
     restore(target, file);
     expect(target.state.executions('busy')).toEqual(before);
-    expect(target.state.job('busy').executionsKept).toBe(runLimits.executionsPerJob);
+    expect(target.state.job('busy').attemptsKept).toBe(runLimits.attemptsPerJob);
   });
 
   it('is restored without invalid jobs and their descendants, which are reported', () => {

@@ -4,7 +4,7 @@ import { stamp, wallMs } from '../../../../../src/common/units.ts';
 import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
 
 const pool: ImportItem = { type: 'pool', name: 'db', size: 1 };
-const executionWith = (bytes: number) =>
+const attemptWith = (bytes: number) =>
   ({ type: 'execution', record: {}, output: new Uint8Array(bytes) }) as unknown as ImportItem;
 
 /** Returns how many such batches are uncommitted, after rounds in which all took these times. */
@@ -46,7 +46,7 @@ describe('an import', () => {
 
   it('an import prepares many small batches in advance, but only a few if they contain long outputs', () => {
     expect(sentAhead(pool, quick)).toBe(32);
-    expect(sentAhead(executionWith(2 << 20), quick)).toBe(8);
+    expect(sentAhead(attemptWith(2 << 20), quick)).toBe(8);
   });
 
   it('an import sends one batch at a time while the servers are slow', () => {

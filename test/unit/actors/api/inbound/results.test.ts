@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { executionId, wallNsOf } from '../../../../../src/common/units.ts';
+import { attemptIdOf, wallNsOf } from '../../../../../src/common/units.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
 
@@ -9,10 +9,10 @@ const [key, otherKey] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 const secretOf = (...keys: Buffer[]): string => keys.map((one) => `whsec_${one.toString('base64')}`).join(' ');
 const HOUR = 3_600_000;
 
-const pathOf = ({ stamp, node }: ExecutionRecord, by = key): string =>
-  `/ping/${resultToken(by, { job: 'a', execution: executionId(stamp, node) })}`;
+const pathOf = ({ stamp, node }: AttemptRecord, by = key): string =>
+  `/ping/${resultToken(by, { job: 'a', execution: attemptIdOf(stamp, node) })}`;
 
-function runningAttempt({ state }: InboundWorld): ExecutionRecord {
+function runningAttempt({ state }: InboundWorld): AttemptRecord {
   const [attempt] = state.running('a');
   if (attempt === undefined) throw new Error('nothing is running');
   return attempt;

@@ -138,7 +138,7 @@ describe('the job index', () => {
     expect(lists.read).toBe(0);
   });
 
-  it.each([{ hasUnrepeated: true }, { isBlocked: true }])('applies the filter %j while it is being built', (filter) => {
+  it.each([{ hasNotDone: true }, { isBlocked: true }])('applies the filter %j while it is being built', (filter) => {
     expect(new World().lists.page(filter)).toEqual({ total: 0, names: [] });
   });
 

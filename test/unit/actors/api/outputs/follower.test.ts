@@ -62,7 +62,7 @@ function following(from = 0, isTimed = false) {
   return { client, follower: new OutputFollower(client, { from, isTimed }) };
 }
 
-describe('a client that follows the output of an execution', () => {
+describe('a client that follows the output of an attempt', () => {
   it('a client that follows an output receives each byte once, even if chunks overlap', () => {
     const { client, follower } = following();
     follower.arrived(part('live', 3, 'def'));
@@ -123,7 +123,7 @@ describe('a client that follows the output of an execution', () => {
     expect(client.text).toBe(`${skip(limits.followerBytes + 1)}y`);
   });
 
-  it('a client receives the end of the output from the state if the execution ends before the last chunk arrives', () => {
+  it('a client receives the end of the output from the state if the attempt ends before the last chunk arrives', () => {
     const { client, follower } = following();
     follower.arrived(part('soFar', 0, 'abc'));
     follower.ended(stored('error\nabcdef', 0, true));

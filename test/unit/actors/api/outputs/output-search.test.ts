@@ -74,7 +74,7 @@ describe('GET /v1/executions/matches', () => {
     expect(found('text=deadlock&owner=Web')).toEqual(['b 1: deadlock']);
   });
 
-  it('returns the position where the next page begins, and never splits the executions of a run between pages', () => {
+  it('returns the position where the next page begins, and never splits the attempts of a run between pages', () => {
     for (const name of ['a', 'b']) run(name, `deadlock in ${name}`);
     run('c', 'deadlock', 'success', ['n0', 'n1']);
     const first = search('text=deadlock&limit=1');
@@ -91,9 +91,9 @@ describe('GET /v1/executions/matches', () => {
     for (const name of ['a', 'b', 'c']) run(name, 'deadlock');
     // The clock jumps ahead when the first output is read.
     const { output } = api.state.reader;
-    api.state.reader.output = (execution) => {
+    api.state.reader.output = (attempt) => {
       api.state.nowMs = wallMs(api.state.nowMs + outputSearchLimits.outputSearchMs);
-      return output.call(api.state.reader, execution);
+      return output.call(api.state.reader, attempt);
     };
     const { matches, searched, reached } = search('text=deadlock');
     expect([matches.length, searched]).toEqual([2, 2]);
@@ -109,13 +109,13 @@ describe('GET /v1/executions/matches', () => {
     expect(seen).toMatchObject({ matches: [{ job: 'b' }], searched: 1 });
   });
 
-  it('does not search for the jobs of a team among the executions of all jobs', () => {
+  it('does not search for the jobs of a team among the attempts of all jobs', () => {
     for (const name of ['a', 'b', 'a']) run(name, 'deadlock');
     api.state.reader.latestEntries = () => expect.fail('the index contains the executions of all jobs');
     expect(found('text=deadlock&owner=Data')).toEqual(['a 1: deadlock', 'a 1: deadlock']);
   });
 
-  it('ends in time if nearly all executions belong to other jobs, and can then be continued', () => {
+  it('ends in time if nearly all attempts belong to other jobs, and can then be continued', () => {
     const jobs = ['b', ...Array.from({ length: 2_000 }, (_, index) => `other${index}`)].map(jobName);
     run('b', 'deadlock');
     for (let count = 0; count < 1_100; count += 1) api.state.run('a');

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../actors/api/runs/executions.ts';
+import { limits } from '../../../../../actors/api/runs/attempts.ts';
 import { wallMs, wallNs } from '../../../../../src/common/units.ts';
-import type { Measurements } from '../../../../../src/state/runs/attempts/execution-result.ts';
+import type { Measurements } from '../../../../../src/state/runs/attempts/attempt-result.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 
 let api: ApiHarness;
@@ -45,7 +45,7 @@ function finish(
   }
 }
 
-describe('the output of an execution', () => {
+describe('the output of an attempt', () => {
   it("is returned byte for byte, as plain text that browsers don't render", () => {
     const path = launched();
     const written = Uint8Array.of(0x3c, 0x68, 0x31, 0x3e, 0x00, 0xff, 0xc3, 0xa9, 0x0a);
@@ -60,7 +60,7 @@ describe('the output of an execution', () => {
     expect(answer.body).toEqual(written);
   });
 
-  it('the output of an execution is empty if nothing was written', () => {
+  it('the output of an attempt is empty if nothing was written', () => {
     const path = launched();
     finish(new Uint8Array(0), 'lost');
     const answer = api.send('GET', path);
@@ -74,7 +74,7 @@ describe('the output of an execution', () => {
     return [answer.status, body.code ?? '', Object.keys(body)];
   };
 
-  it('the complete output is not available while the execution runs', () => {
+  it('the complete output is not available while the attempt runs', () => {
     expect(refusal(launched())).toEqual([404, 'output_not_stored', ['code', 'message']]);
   });
 
@@ -90,7 +90,7 @@ describe('the output of an execution', () => {
     expect(refusal(path)).toEqual([404, code, ['code', 'message']]);
   });
 
-  it('the output of an execution is deleted with its execution', () => {
+  it('the output of an attempt is deleted with its attempt', () => {
     const path = launched();
     finish(Uint8Array.of(0x41));
     api.send('DELETE', '/v1/jobs/a/executions');
@@ -98,7 +98,7 @@ describe('the output of an execution', () => {
   });
 });
 
-describe('the outputs in a list of executions', () => {
+describe('the outputs in a list of attempts', () => {
   it('outputs in a list are truncated or omitted once their total size exceeds the limit', () => {
     const bytes = limits.listedOutputBytes / 4;
     const paths = Array.from({ length: 6 }, () => {
@@ -171,7 +171,7 @@ describe('the lines of an output', () => {
     expect(get(`${path}matches?errors&after=0`).body.match.line).toBe(3);
   });
 
-  it('single lines can be read and searched while the execution runs', () => {
+  it('single lines can be read and searched while the attempt runs', () => {
     const path = launched().replace('output', '');
     expect(get(`${path}lines`).body.code).toBe('output_not_stored');
     api.writtenSoFar = { offset: 1_000, chunk: Buffer.from('rest\nDeadlock\n'), linesBefore: 137 };

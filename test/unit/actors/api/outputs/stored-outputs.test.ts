@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
-it('finds the stored outputs of earlier executions of a renamed job', () => {
+it('finds the stored outputs of earlier attempts of a renamed job', () => {
   const api = new ApiHarness();
   const urlOf = (id: string): unknown =>
     JSON.parse(textOf(api.send('GET', `/v1/jobs/b/executions/${id}/stored-output`)));

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { findUnneededOutputs, sendWholeOutput } from '../../../../../actors/api/outputs/whole-outputs.ts';
-import { type ExecutionId, executionId, jobName, wallMs } from '../../../../../src/common/units.ts';
+import { type AttemptId, attemptIdOf, jobName, wallMs } from '../../../../../src/common/units.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { NODE } from '../../../../support/state/state-harness.ts';
 
@@ -13,12 +13,12 @@ beforeEach(() => {
 });
 
 /** Without `droppedBytes`, the attempt keeps running. */
-function attempt(droppedBytes?: number): ExecutionId {
+function attempt(droppedBytes?: number): AttemptId {
   api.state.nowMs = wallMs(api.state.nowMs + 10_000);
   api.state.launch('a', 0);
   const record = api.state.running('a')[0]!;
   if (droppedBytes !== undefined) api.state.finish(record, 'success', 'stored', undefined, undefined, droppedBytes);
-  return executionId(record.stamp, record.node);
+  return attemptIdOf(record.stamp, record.node);
 }
 
 const download = (id: string, more = '') => api.send('GET', `/v1/jobs/a/executions/${id}/output?full${more}`);
@@ -71,7 +71,7 @@ it('a slow client holds back the node, and the response is cut if the node then 
 });
 
 it('a node only keeps the files of cut or running attempts, even if their job was renamed', () => {
-  const [cut, note, running, deleted] = [attempt(9), attempt(0), attempt(), '1-n0' as ExecutionId];
+  const [cut, note, running, deleted] = [attempt(9), attempt(0), attempt(), '1-n0' as AttemptId];
   const outputs = [cut, note, running, deleted].map((id) => ({ id, job: jobName('a') }));
   const unneeded = () => findUnneededOutputs(api.state.reader, { type: 'outputsKept', node: NODE, outputs });
   expect(unneeded()).toEqual([note, deleted]);

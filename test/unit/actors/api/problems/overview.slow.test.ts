@@ -89,7 +89,7 @@ describe('job problems', () => {
     }
   });
 
-  it('problems count every job with a lost execution, even if not all of these jobs are listed', () => {
+  it('problems count every job with a lost attempt, even if not all of these jobs are listed', () => {
     const names = Array.from({ length: 132 }, (_, index) => `job${index}`);
     for (const name of [...names, 'failed', 'mended']) api.state.setJob(name);
     for (const name of ['mended', ...names]) run(name, 'lost');
@@ -358,7 +358,7 @@ describe('job problems', () => {
       run('a', 'success');
       run('a', 'failed');
       const { since } = get('/v1/problems').problems[0];
-      for (let failure = 0; failure < runLimits.executionsPerJob; failure += 1) run('a', 'failed');
+      for (let failure = 0; failure < runLimits.attemptsPerJob; failure += 1) run('a', 'failed');
       expect(get('/v1/problems').problems[0].since).toBe(since);
     },
   );
@@ -430,8 +430,7 @@ describe('job problems', () => {
       run(name, 'failed', 'exit status 1\nno route\n');
     }
     api.send('PUT', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
-    for (let count = 0; count <= runLimits.executionsPerJob; count += 1)
-      run('a', 'failed', 'exit status 1\nno route\n');
+    for (let count = 0; count <= runLimits.attemptsPerJob; count += 1) run('a', 'failed', 'exit status 1\nno route\n');
     run('b', 'success');
     expect(causes()).toMatchObject([{ job_count: 1, acknowledged: { note: '' } }]);
     run('c', 'failed', 'exit status 1\nno route\n');
@@ -743,7 +742,7 @@ describe('job problems', () => {
 });
 
 describe('the load of nodes', () => {
-  it('the load of a node includes running and waiting executions', () => {
+  it('the load of a node includes running and waiting attempts', () => {
     for (const name of ['a', 'b']) api.state.setJob(name);
     pass(10_000);
     api.state.launch('a', 0, ['n0', 'n1']);

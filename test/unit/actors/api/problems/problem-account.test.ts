@@ -464,7 +464,7 @@ it('a problem opens well before outputs fill the disk, names the largest jobs an
   expect(titlesWith(5e9, 10e9)).toEqual([]);
 });
 
-it.each(['open', 'resolved'])('deleting the executions of a job removes their lines from its %s problem', (when) => {
+it.each(['open', 'resolved'])('deleting the attempts of a job removes their lines from its %s problem', (when) => {
   api.state.setJob('a');
   run('a', 'failed', 'ERROR wrong password hunter2');
   const id = onlyId();
@@ -476,7 +476,7 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   ).not.toContain('hunter2');
 });
 
-it('deleting the executions of a job reaches more problems than one command does', () => {
+it('deleting the attempts of a job reaches more problems than one command does', () => {
   changeLimits(jobLimits, { instancesPerStep: 3 });
   api.state.setJob('a');
   for (let at = 0; at < 2 * jobLimits.instancesPerStep + 1; at += 1) {

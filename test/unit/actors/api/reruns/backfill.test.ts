@@ -36,7 +36,7 @@ describe('/v1/jobs/{job}/backfill', () => {
     expect(ask(api, 'GET', '?to=2024-01-16').json.due_times).toEqual([]);
   });
 
-  it('lists successful runs whose executions are no longer stored', () => {
+  it('lists successful runs whose attempts are no longer stored', () => {
     const api = withJob({ schedule: '0 0 * * * *', retention: { count: 1 } });
     for (const hour of [6, 7, 8]) {
       api.state.launch('load', Date.UTC(2024, 0, 16, hour) - api.state.nowMs);

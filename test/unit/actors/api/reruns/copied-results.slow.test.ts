@@ -4,10 +4,10 @@ import { RELEASE_011_LEVEL } from '../../../../../src/state/conversion/adopt-rul
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { limits as cycleLimits } from '../../../../../src/state/runs/chains/stored-cycles.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
+import { limits, undoneTotalsOf, writeUndonePlan } from '../../../../../src/state/runs/not-done/undone-plans.ts';
 import { limits as sweepLimits } from '../../../../../src/state/runs/planned/sweep-plans.ts';
-import { type ExecutionRecord, keyOfRun } from '../../../../../src/state/runs/records.ts';
-import { limits, undoneTotalsOf, writeUndonePlan } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { type AttemptRecord, keyOfRun } from '../../../../../src/state/runs/records.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 beforeEach(() => {
@@ -39,7 +39,7 @@ class Chain {
     this.state.setJob('log', { schedule: '', parentJob: jobName('remind'), ...child });
   }
 
-  #labelOf({ job, runStamp, node }: ExecutionRecord): string {
+  #labelOf({ job, runStamp, node }: AttemptRecord): string {
     return `${node} ${this.state.reader.get('runs', keyOfRun(job, runStamp))?.purpose?.forMs}`;
   }
 
@@ -134,7 +134,7 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
     for (const key of numbers(18)) {
       chain.remind(key, [`n${key % 7}`]);
       state.useRules(RELEASE_011_LEVEL, (ledger) => {
-        for (const listed of unrepeatedRuns(ledger.runs.reads, jobName('log'))) {
+        for (const listed of notDoneRuns(ledger.runs.reads, jobName('log'))) {
           const { passed: _, ...withoutCopies } = listed;
           writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), listed, -1);
           writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), withoutCopies, 1);

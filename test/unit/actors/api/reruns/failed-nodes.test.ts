@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 
 type Ends = Readonly<Record<string, 'success' | 'failed' | 'lost'>>;
@@ -16,7 +16,7 @@ type Step =
   | { readonly stopsAfter: Ends }
   /** Runs the job successfully on a selected node, and may replace its command. */
   | { readonly test: string; readonly command?: string }
-  /** A lost execution on this node is reported as succeeded. */
+  /** A lost attempt on this node is reported as succeeded. */
   | { readonly lateSuccess: string }
   /** A run is lost on the first node, and repeated successfully on the second one. */
   | { readonly lostThenRepeated: readonly [string, string] }
@@ -202,7 +202,7 @@ class World {
       this.#end({ [node]: 'success' });
     } else if ('lateSuccess' in step) {
       const lost = state.executions('upgrade').find(({ node }) => node === step.lateSuccess);
-      state.finish(lost as ExecutionRecord, 'success');
+      state.finish(lost as AttemptRecord, 'success');
     } else if ('lostThenRepeated' in step) {
       const [first, second] = step.lostThenRepeated;
       state.run('upgrade', [first]);
@@ -230,8 +230,8 @@ class World {
     const { state } = this.#api;
     const running = state.running('upgrade');
     expect(running.map(({ node }) => node)).toEqual(Object.keys(ends));
-    for (const execution of running) state.finish(execution, ends[execution.node] ?? 'failed');
-    // Deletes executions that exceed the job's `retention`.
+    for (const attempt of running) state.finish(attempt, ends[attempt.node] ?? 'failed');
+    // Deletes attempts that exceed the job's `retention`.
     state.apply({ type: 'prune', items: [{ job: jobName('upgrade'), endedBeforeMs: null }] });
   }
 }

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { limits as foldLimits } from '../../../../../src/state/reruns/fold-plans.ts';
 import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
-import { countUndoneBefore, limits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
+import { countUndoneBefore, limits } from '../../../../../src/state/runs/not-done/undone-plans.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 const FAILED = 230;

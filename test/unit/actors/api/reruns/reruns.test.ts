@@ -266,7 +266,7 @@ describe('a plan', () => {
     expect(reasons(night.plan())).toEqual(['a 3: has succeeded since']);
   });
 
-  it('omits missed runs that were repeated, even if the executions are no longer stored', () => {
+  it('omits missed runs that were repeated, even if the attempts are no longer stored', () => {
     const night = new Night();
     for (const name of ['backfilled', 'rerun']) {
       night.set(name, { retention: { count: 1 } });
@@ -280,7 +280,7 @@ describe('a plan', () => {
     expect(reasons(night.plan())).toEqual(['backfilled 1: has succeeded since', 'rerun 1: has succeeded since']);
   });
 
-  it('omits lost runs that turned out to be successful on all nodes, even if the executions are no longer stored', () => {
+  it('omits lost runs that turned out to be successful on all nodes, even if the attempts are no longer stored', () => {
     const night = new Night();
     const { state } = night.api;
     for (const name of ['good', 'bad']) night.set(name, { retention: { count: 2 } });

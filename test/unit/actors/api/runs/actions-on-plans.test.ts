@@ -3,9 +3,9 @@ import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { readVersion } from '../../../../../src/state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { commandLevel, oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { readPlanBacklogs } from '../../../../../src/state/runs/planned/plan-backlogs.ts';
 import { inUtc } from '../../../../../src/state/runs/timing/may-start.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { unstartedRuns } from '../../../../../src/state/runs/waiting/held-runs.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
@@ -13,7 +13,7 @@ const MINUTE_MS = 60_000;
 const job = jobName('remind');
 const keysUpTo = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `k${at}`);
 const notDone = ({ state }: ReminderWorld): readonly string[] =>
-  unrepeatedRuns(state.reader, job)
+  notDoneRuns(state.reader, job)
     .map(({ purpose }) => purpose.key ?? '')
     .sort();
 

@@ -94,8 +94,8 @@ describe('a long read shared by several requests', () => {
   });
 });
 
-describe('the list of running executions', () => {
-  it('the list of running executions is complete even if reading it takes several turns of the event loop', () => {
+describe('the list of running attempts', () => {
+  it('the list of running attempts is complete even if reading it takes several turns of the event loop', () => {
     const state = new StateHarness();
     const names = Array.from({ length: 450 }, (_, index) => `job-${String(index).padStart(3, '0')}`);
     for (const name of names) state.setJob(name, { retries: 1 });
@@ -103,7 +103,7 @@ describe('the list of running executions', () => {
     const turns = new Turns();
     const underWay = new ActiveWork({ ...new ApiHarness().services, ...turns.clock, state: state.reader });
     const found: (readonly string[])[] = [];
-    underWay.executions(null, (executions) => found.push(executions.map(({ job }) => job)));
+    underWay.executions(null, (attempts) => found.push(attempts.map(({ job }) => job)));
     let count = 0;
     while (found.length === 0 && turns.next()) count += 1;
     expect(found[0]).toEqual(names.toReversed());

@@ -130,7 +130,7 @@ describe('launches in the API', () => {
     ]);
   });
 
-  it('launches that are held back are listed with the reason, and included in the list of executions and in the metrics', () => {
+  it('launches that are held back are listed with the reason, and included in the list of attempts and in the metrics', () => {
     const create = (job: object): void => {
       expect(api.send('POST', '/v1/jobs', { body: JSON.stringify(job) }).status).toBe(201);
     };
@@ -198,23 +198,23 @@ describe('launches in the API', () => {
     expect(ask('_start=1&_end=2')).toMatchObject({ total: '3', body: [{ state: 'skipped' }] });
   });
 
-  it('lost launches are listed with their execution', () => {
+  it('lost launches are listed with their attempt', () => {
     lose('a');
     api.state.nowMs = wallMs(api.state.nowMs + 10_000);
     api.state.launch('b', 0);
     expect(list('state=lost')).toHaveLength(1);
     api.runToEnd();
-    const [execution] = api.state.executions('a');
+    const [attempt] = api.state.executions('a');
     expect(list('state=lost')).toEqual([
       {
         job: 'a',
         state: 'lost',
-        execution: `${execution?.stamp}-n0`,
-        run: execution === undefined ? '' : runId(execution.runStamp),
+        execution: `${attempt?.stamp}-n0`,
+        run: attempt === undefined ? '' : runId(attempt.runStamp),
         scheduled_at: '2026-11-21T07:05:10Z',
       },
     ]);
-    expect(api.send('GET', `/v1/jobs/a/executions/${execution?.stamp}-n0`).status).toBe(200);
+    expect(api.send('GET', `/v1/jobs/a/executions/${attempt?.stamp}-n0`).status).toBe(200);
   });
 
   it('queued launches are listed by due time', () => {
@@ -349,9 +349,9 @@ describe('launches in the API', () => {
     skip('a');
     skip('a');
     expect([ask('state=missed').total, ask('state=skipped').total]).toEqual([String(runLimits.notesPerJob - 2), '2']);
-    for (let index = 0; index < runLimits.executionsPerJob + 10; index += 1) lose('b');
+    for (let index = 0; index < runLimits.attemptsPerJob + 10; index += 1) lose('b');
     const stored = String(api.state.executions('b').length);
-    expect(Number(stored)).toBeLessThan(runLimits.executionsPerJob + 10);
+    expect(Number(stored)).toBeLessThan(runLimits.attemptsPerJob + 10);
     expect([ask('state=lost').total, ask('state=lost&job=b').total]).toEqual([stored, stored]);
     expect(list('state=lost')).toEqual(list('state=lost&job=b'));
   });

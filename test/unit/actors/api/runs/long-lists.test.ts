@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
-import { latestUnrepeated, limits, unrepeatedParts } from '../../../../../src/state/runs/unrepeated/long-lists.ts';
-import { limits as undoneLimits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
+import { latestNotDone, limits, notDoneParts } from '../../../../../src/state/runs/not-done/long-lists.ts';
+import { limits as undoneLimits } from '../../../../../src/state/runs/not-done/undone-plans.ts';
 import { ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 const FAILED = 23;
@@ -19,7 +19,7 @@ function afterFailures(fields: ConstructorParameters<typeof ReminderWorld>[0] = 
 /** Lets the list of `afterFailures` count as a long one. */
 function lowerLimit(): void {
   const original = { ...limits };
-  Object.assign(limits, { unrepeatedInMemory: 5 });
+  Object.assign(limits, { notDoneInMemory: 5 });
   const undone = { ...undoneLimits };
   Object.assign(undoneLimits, { undonePlansAtOnce: 5 });
   onTestFinished(() => void Object.assign(undoneLimits, undone));
@@ -63,9 +63,9 @@ it.each([null, true])('responses are the same if a list is read in parts (latest
 it('a long list is never returned as a whole', () => {
   const { reader } = afterFailures().state;
   lowerLimit();
-  const lengths = [...unrepeatedParts(reader)].map(({ length }) => length);
+  const lengths = [...notDoneParts(reader)].map(({ length }) => length);
   expect(lengths.filter((length) => length > 0)).toEqual([5, 5, 5, 5, 3]);
-  expect(latestUnrepeated(reader, jobName('remind')).map(({ purpose }) => purpose.key)).toEqual([
+  expect(latestNotDone(reader, jobName('remind')).map(({ purpose }) => purpose.key)).toEqual([
     'k18',
     'k19',
     'k20',

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { limits as undoneLimits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
+import { limits as undoneLimits } from '../../../../../src/state/runs/not-done/undone-plans.ts';
 import { header } from '../../../../support/api/api-harness.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
@@ -40,7 +40,7 @@ describe('runs that are planned for later', () => {
 
 describe("planned runs that wait, but aren't open", () => {
   it('are counted in the queue of their job, and found by their time', () => {
-    lower(runLimits, { queuedExecutionsPerJob: 5 });
+    lower(runLimits, { queuedAttemptsPerJob: 5 });
     const { world, timeOf } = withPlans(30, { maxExecutions: 1 });
     expect(world.start(250_000)).toHaveLength(1);
     expect(world.ask('GET', '/v1/queues')[1]).toMatchObject({ total: 24, queues: [{ waits_for: 'job', runs: 24 }] });

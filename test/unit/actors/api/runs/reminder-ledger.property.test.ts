@@ -64,12 +64,12 @@ class Witness {
 
   changed(change: Change, about: string): void {
     if (change.type === 'launchBegan') this.#runs.set(change.runStamp, this.entries.get(change.planKey ?? ''));
-    if (change.type === 'executionOpened') this.#called(change.start, about);
-    if (change.type !== 'executionEnded' && change.type !== 'executionDropped') return;
+    if (change.type === 'attemptOpened') this.#called(change.start, about);
+    if (change.type !== 'attemptEnded' && change.type !== 'attemptDropped') return;
     for (const entry of this.entries.values()) {
       const wasRunning = entry.running.delete(change.id);
-      entry.hasSuccess ||= wasRunning && change.type === 'executionEnded' && change.outcome === 'success';
-      entry.hasLoss ||= wasRunning && (change.type === 'executionDropped' || change.outcome === 'lost');
+      entry.hasSuccess ||= wasRunning && change.type === 'attemptEnded' && change.outcome === 'success';
+      entry.hasLoss ||= wasRunning && (change.type === 'attemptDropped' || change.outcome === 'lost');
     }
   }
 
@@ -84,7 +84,7 @@ class Witness {
     for (const [key, entry] of this.entries) entry.isCancelled ||= isMeant(key);
   }
 
-  #called({ id, runStamp, attempt }: Extract<Change, { type: 'executionOpened' }>['start'], about: string): void {
+  #called({ id, runStamp, attempt }: Extract<Change, { type: 'attemptOpened' }>['start'], about: string): void {
     const entry = this.#runs.get(runStamp);
     if (entry === undefined) return;
     const isOnFurtherNode = attempt === 1 && entry.latest?.runStamp === runStamp;

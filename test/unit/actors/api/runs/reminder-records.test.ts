@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { startDuePlans } from '../../../../support/state/due-plans.ts';
 
@@ -137,7 +137,7 @@ it('the record of a key follows its repetition, and says who has ended it', () =
   world.pass(HOUR_MS);
   expect(world.read('ann')).toMatchObject({ phase: 'not_done', attempts: 2 });
   expect(world.read('ann').ended_by).toBeUndefined();
-  const [listed] = unrepeatedRuns(world.state.reader, jobName('remind'));
+  const [listed] = notDoneRuns(world.state.reader, jobName('remind'));
   const items = [{ job: jobName('remind'), works: listed ? [listed.purpose] : [], includesCounted: false }];
   const { nowMs } = world.state;
   world.state.apply({ type: 'dismiss', items, nowMs, by: { who: 'support', from: '', atMs: nowMs } });

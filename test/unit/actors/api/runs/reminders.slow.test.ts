@@ -38,7 +38,7 @@ describe('many planned runs', () => {
     world.rerun();
     world.pass(1_000);
     expect(world.delivered.sort()).toEqual(keys(1_100));
-    expect([world.state.job('remind').unrepeated, world.read('k0000').result]).toEqual([null, 'succeeded']);
+    expect([world.state.job('remind').notDone, world.read('k0000').result]).toEqual([null, 'succeeded']);
   }, 120_000);
 
   it('hold up no other one while they wait for a retry, and are few open runs', () => {
@@ -53,7 +53,7 @@ describe('many planned runs', () => {
     world.fails = () => false;
     world.pass(HOUR_MS);
     expect(world.delivered.sort()).toEqual([...keys(1_100), 'other']);
-    expect(world.state.job('remind')).toMatchObject({ openRuns: 0, quarantine: null, unrepeated: null });
+    expect(world.state.job('remind')).toMatchObject({ openRuns: 0, quarantine: null, notDone: null });
   }, 120_000);
 
   it('are one problem of their job while they are overdue', () => {
@@ -83,7 +83,7 @@ describe('a run that sleeps as its own record', () => {
     for (const _ of [1, 2, 3]) world.pass(HOUR_MS);
     expect(world.called.filter((text) => text === 'a')).toHaveLength(3);
     expect(world.read('a')).toMatchObject({ run: before.run, result: 'failed' });
-    expect(world.state.job('remind').unrepeated).toMatchObject({ listed: 2 });
+    expect(world.state.job('remind').notDone).toMatchObject({ listed: 2 });
   });
 
   it('is not done after a restore, like one that is open', () => {
@@ -115,7 +115,7 @@ describe('the key of a planned run', () => {
     for (const key of ['a', 'b', 'a']) expect(world.cancel(key)).toMatchObject([200, { state: 'cancelled' }]);
     world.pass(2 * HOUR_MS);
     expect([world.delivered, world.read('b').state]).toEqual([[], 'cancelled']);
-    expect(world.state.job('remind')).toMatchObject({ openRuns: 0, unrepeated: null, quarantine: null });
+    expect(world.state.job('remind')).toMatchObject({ openRuns: 0, notDone: null, quarantine: null });
   });
 
   it('cancels the step of a rerun, until its call has begun', () => {
@@ -225,7 +225,7 @@ it.each([
   state.apply({ type: 'setVariable', variable: { name: 'region', value: 'north', changedAtMs: wallMs(0) } });
   world.put('a', '1m', given);
   world.start(60_000);
-  const [opened] = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+  const [opened] = state.changes.flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
   const { start } = resolvePlaceholders(opened ?? expect.fail(), {
     variable: () => undefined,
     defaults: () => ({ text: 'north ${run.date}' }),

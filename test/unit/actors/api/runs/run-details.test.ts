@@ -22,8 +22,8 @@ function get(path: string): Json & readonly Json[] {
 
 /** The ID of the latest run of a job, and what started it. */
 function latest(job = 'report'): { readonly run: string; readonly trigger: string } {
-  const [execution] = get(`/v1/executions?job=${job}`);
-  return { run: String(execution?.run), trigger: String(execution?.trigger) };
+  const [attempt] = get(`/v1/executions?job=${job}`);
+  return { run: String(attempt?.run), trigger: String(attempt?.trigger) };
 }
 
 /** Repeats the run of 2:00 in a backfill. */
@@ -183,10 +183,10 @@ describe('GET /v1/runs/:run', () => {
   });
 });
 
-it('the ID of a run stands for the execution in the routes of executions', () => {
+it('the ID of a run stands for the attempt in the routes of attempts', () => {
   world.run('report', '2027-03-22T02:00:00+01:00');
-  const [execution] = get('/v1/jobs/report/executions?run');
-  expect(get(`/v1/jobs/report/executions/${execution?.run}`)).toMatchObject({ id: execution?.id });
+  const [attempt] = get('/v1/jobs/report/executions?run');
+  expect(get(`/v1/jobs/report/executions/${attempt?.run}`)).toMatchObject({ id: attempt?.id });
 });
 
 it('the ID of a run can be converted to its stamp', () => {

@@ -241,7 +241,7 @@ describe('GET /v1/runs/summary', () => {
     expect(get(`?${night}`, headers)).toMatchObject([{ job: 'web-a' }]);
   });
 
-  it('the report includes runs whose executions are no longer stored', () => {
+  it('the report includes runs whose attempts are no longer stored', () => {
     set('parent');
     set('child', 'Data', { schedule: '', parentJob: 'parent' });
     for (const hour of [-3, -2, -1]) {

@@ -228,8 +228,8 @@ describe('a run on the failed nodes', () => {
     expect(textOf(runFailed(api))).toContain('has not run yet');
     api.state.run('deploy', ['n0', 'n1', 'n2']);
     expect(textOf(runFailed(api))).toContain('is still running');
-    for (const execution of api.state.running('deploy'))
-      api.state.finish(execution, execution.node === 'n0' ? 'success' : 'failed');
+    for (const attempt of api.state.running('deploy'))
+      api.state.finish(attempt, attempt.node === 'n0' ? 'success' : 'failed');
     expect(runFailed(api).status).toBe(200);
     expect(api.runs.at(-1)?.nodes).toEqual(['n1', 'n2', 'n3']);
   });
@@ -242,7 +242,7 @@ describe('a run on the failed nodes', () => {
     api.state.nowMs = wallMs(api.state.nowMs + 60_000);
     api.state.launch('deploy', 0, ['n0', 'n1', 'n2']);
     api.send('POST', '/v1/jobs/deploy/toggle');
-    for (const execution of api.state.running('deploy')) api.state.finish(execution, 'success');
+    for (const attempt of api.state.running('deploy')) api.state.finish(attempt, 'success');
     api.state.assignAll();
     api.send('POST', '/v1/jobs/deploy/toggle');
 
@@ -277,8 +277,8 @@ describe('a run on the failed nodes', () => {
       const api = withNodes(more);
       api.send('PUT', '/v1/settings', { body: '{"untagged_jobs":"one"}' });
       api.state.run('deploy', ran);
-      for (const execution of api.state.running('deploy'))
-        api.state.finish(execution, execution.node === 'n1' ? 'success' : 'failed');
+      for (const attempt of api.state.running('deploy'))
+        api.state.finish(attempt, attempt.node === 'n1' ? 'success' : 'failed');
       api.members = api.members.map((member) =>
         offline.includes(member.name) ? { ...member, status: 'failed' } : member,
       );
@@ -292,7 +292,7 @@ describe('a run on the failed nodes', () => {
     const headers = personWithRoles(api, ['runner', '']);
     const runFailedAsRunner = () => api.send('POST', '/v1/jobs/deploy/run-failed', { headers });
     const fail = (): void => {
-      for (const execution of api.state.running('deploy')) api.state.finish(execution, 'failed');
+      for (const attempt of api.state.running('deploy')) api.state.finish(attempt, 'failed');
     };
     expect(run(api, 'deploy').status).toBe(200);
     fail();
@@ -338,7 +338,7 @@ describe('a run on the failed nodes', () => {
     const api = withNodes();
     api.members = api.members.slice(0, 3);
     api.state.run('deploy', ['n0', 'n1', 'n2']);
-    for (const execution of api.state.running('deploy')) api.state.finish(execution, 'success');
+    for (const attempt of api.state.running('deploy')) api.state.finish(attempt, 'success');
     expect(textOf(runFailed(api))).toContain('has succeeded on all nodes');
   });
 });

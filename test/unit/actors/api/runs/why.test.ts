@@ -767,7 +767,7 @@ it('a lost run has failed if its node later reports this', () => {
   });
 });
 
-it('says how long the failed execution took if the run was lost on another node', () => {
+it('says how long the failed attempt took if the run was lost on another node', () => {
   world.api.state.adoptRules();
   world.launch('report', NOON, { nodes: ['n0', 'n1'] });
   const [first, second] = world.running('report');

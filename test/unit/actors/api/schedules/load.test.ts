@@ -32,13 +32,13 @@ function send(method: string, path: string, body?: object, headers = {}) {
   return { status: answer.status, json: JSON.parse(textOf(answer)) };
 }
 
-/** The steps of five minutes in which this number of executions is active, as times of day. */
+/** The steps of five minutes in which this number of attempts is active, as times of day. */
 const stepsWith = (runs: readonly number[], count: number): string[] =>
   runs.flatMap((active, step) =>
     active === count ? [new Date(Date.UTC(2027, 2, 11, 20, step * 5)).toISOString().slice(11, 16)] : [],
   );
 
-it('returns the expected number of active executions, busy nodes and pools', () => {
+it('returns the expected number of active attempts, busy nodes and pools', () => {
   const { json } = send('GET', '/v1/forecast/load');
   expect([json.from, json.step_seconds, json.nodes]).toEqual(['2027-03-11T20:00:00Z', 300, 1]);
   // `tick` is always active.
@@ -90,7 +90,7 @@ it('forecasts what then runs: short jobs in every minute, and long ones that wai
   world.clock(iso(fromMs));
   const { json: forecast } = send('GET', '/v1/forecast/load');
 
-  // The state machine decides when the pool lets a run start. Every five seconds, the active executions are counted.
+  // The state machine decides when the pool lets a run start. Every five seconds, the active attempts are counted.
   const peaks = { runs: [0, 0, 0, 0], pool: [0, 0, 0, 0] };
   let active: typeof jobs = [];
   for (let second = 0; second < 20 * 60; second += 5) {

@@ -108,7 +108,7 @@ it('a list of large jobs is sent over several turns of the event loop', () => {
   expect(JSON.parse(Buffer.concat(chunks).toString())).toHaveLength(20);
 });
 
-it('a list of executions with large outputs is sent over several turns of the event loop', () => {
+it('a list of attempts with large outputs is sent over several turns of the event loop', () => {
   const harness = new ApiHarness();
   harness.state.setJob('wordy');
   const output = 'x'.repeat(outputLimits.outputBytes);
@@ -122,5 +122,5 @@ it('a list of executions with large outputs is sent over several turns of the ev
   expect(hasEnded()).toBe(true);
   expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(limits.listingTurnCharacters + output.length);
   const listed = JSON.parse(Buffer.concat(chunks).toString()) as { readonly output: string }[];
-  expect(listed.map((execution) => execution.output === output)).toEqual(Array.from({ length: 10 }, () => true));
+  expect(listed.map((attempt) => attempt.output === output)).toEqual(Array.from({ length: 10 }, () => true));
 });

@@ -8,7 +8,7 @@ import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view
 import { limits as subscriptionsLimits } from '../../../../../actors/api/outputs/followers.ts';
 import { limits as outputSearchLimits } from '../../../../../actors/api/outputs/output-search.ts';
 import { routes } from '../../../../../actors/api/routes.ts';
-import { executionStates } from '../../../../../actors/api/runs/run-schemas.ts';
+import { attemptStateNames } from '../../../../../actors/api/runs/run-schemas.ts';
 import type { Route } from '../../../../../actors/api/server/route.ts';
 import type { CrontabsCommand } from '../../../../../actors/crontabs/protocol.ts';
 import { jobName, nodeName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
@@ -1040,7 +1040,7 @@ const rerunCases: Case[] = [
   ...failing('DELETE /v1/reruns/1', writes).map(withGiven(repeated)),
 ];
 
-const executionCases: Case[] = [
+const attemptCases: Case[] = [
   { ask: 'GET /v1/runs/STAMP' },
   { ask: 'GET /v1/runs/STAMP?wait=soon', code: 'query_invalid' },
   { ask: 'GET /v1/runs/none', code: 'run_not_found' },
@@ -1112,7 +1112,7 @@ const executionCases: Case[] = [
   { ask: 'POST /v1/jobs/runs/executions/RUNS/stop' },
   {
     ask: 'POST /v1/jobs/ended/executions/ENDED/stop?wait',
-    // The execution has failed, and the job waits for its retry.
+    // The attempt has failed, and the job waits for its retry.
     given: (api) => {
       api.state.setJob('ended', { retries: 1 });
       api.state.launch('ended', 70_000);
@@ -1174,7 +1174,7 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/due' },
   { ask: 'GET /v1/due?at=soon', code: 'query_invalid' },
   { ask: 'GET /v1/executions' },
-  ...executionStates.map((state) => ({ ask: `GET /v1/executions?state=${state}` })),
+  ...attemptStateNames.map((state) => ({ ask: `GET /v1/executions?state=${state}` })),
   { ask: 'GET /v1/executions?node=n0', code: 'query_invalid' },
   { ask: 'GET /v1/executions?job=none', code: 'job_not_found' },
   { ask: 'GET /v1/stats' },
@@ -1446,7 +1446,7 @@ const cases = [
   ...backfillCases,
   ...plannedCases,
   ...rerunCases,
-  ...executionCases,
+  ...attemptCases,
   ...accessCases,
 ];
 

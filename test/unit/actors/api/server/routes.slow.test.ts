@@ -111,7 +111,7 @@ describe('request targets', () => {
     create({ name: 'ñ' });
     expect(outcome('GET', '/v1/jobs/%C3%B1')[0]).toBe(200);
     expect(outcome('GET', '/%76%31/jobs')[0]).toBe(200);
-    expect(outcome('GET', '/v1/jobs/a%2Fexecutions')[0]).toBe(404);
+    expect(outcome('GET', '/v1/jobs/a%2Fattempts')[0]).toBe(404);
   });
 
   it('redirected requests keep their query and method', () => {
@@ -341,10 +341,10 @@ describe('running a job', () => {
   });
 });
 
-describe('an execution in the API', () => {
+describe('an attempt in the API', () => {
   const list = (target: string): Record<string, unknown>[] => JSON.parse(outcome('GET', target)[1]);
 
-  it('the end of a running execution is 0001-01-01T00:00:00Z, in any time zone', () => {
+  it('the end of a running attempt is 0001-01-01T00:00:00Z, in any time zone', () => {
     create({ name: 'a', timezone: 'America/New_York' });
     api.send('POST', '/v1/jobs/a');
     expect(list('/v1/jobs/a/executions')[0]).toMatchObject({ finished_at: '0001-01-01T00:00:00Z', success: false });
@@ -356,13 +356,13 @@ describe('an execution in the API', () => {
     expect(one).not.toContain('output_truncated');
   });
 
-  it('an execution contains its group as a number with 19 digits, which is not rounded', () => {
+  it('an attempt contains its group as a number with 19 digits, which is not rounded', () => {
     create({ name: 'a' });
     api.send('POST', '/v1/jobs/a');
     expect(outcome('GET', '/v1/jobs/a/executions')[1]).toMatch(/"group":\d{19},"attempt":1/);
   });
 
-  it('a lost execution shows its actual result once that is known', () => {
+  it('a lost attempt shows its actual result once that is known', () => {
     create({ name: 'a' });
     api.send('POST', '/v1/jobs/a');
     const [running] = api.state.running('a');
@@ -377,7 +377,7 @@ describe('an execution in the API', () => {
     );
   });
 
-  it('a running execution of a deleted job can still be read', () => {
+  it('a running attempt of a deleted job can still be read', () => {
     api.state.setJob('a');
     api.state.launch('a', 10_000);
     const [run] = api.state.running('a');
@@ -386,7 +386,7 @@ describe('an execution in the API', () => {
     expect(JSON.parse(textOf(api.send('GET', `/v1/jobs/a/executions/${id}`)))).toMatchObject({ id });
   });
 
-  it('an execution that is running while the history is deleted is hidden, but can still be stopped', () => {
+  it('an attempt that is running while the history is deleted is hidden, but can still be stopped', () => {
     create({ name: 'a', concurrency: 'forbid' });
     api.send('POST', '/v1/jobs/a');
     const [running] = api.state.running('a');
@@ -401,7 +401,7 @@ describe('an execution in the API', () => {
     expect(outcome('GET', path)[0]).toBe(200);
   });
 
-  it('a program that requests a list of executions page by page receives each execution once', () => {
+  it('a program that requests a list of attempts page by page receives each attempt once', () => {
     create({ name: 'a' });
     for (let run = 0; run < 3; run += 1) {
       api.send('POST', '/v1/jobs/a');
@@ -417,7 +417,7 @@ describe('an execution in the API', () => {
     expect(header(api.send('GET', '/v1/jobs/a/executions?_start=3'), 'X-Total-Count')).toBe('3');
   });
 
-  it('the output of an execution is truncated to its last bytes, even within a character', () => {
+  it('the output of an attempt is truncated to its last bytes, even within a character', () => {
     create({ name: 'a', executor_config: { command: 'echo aé' } });
     api.send('POST', '/v1/jobs/a');
     api.runToEnd();
@@ -531,7 +531,7 @@ describe('pages outside /v1', () => {
     expect(failureOf('repeated')).toBeUndefined();
   });
 
-  it('the metrics contain the processor time and memory that the latest execution of each job has used', () => {
+  it('the metrics contain the processor time and memory that the latest attempt of each job has used', () => {
     api.state.setJob('sorts');
     for (const measured of [{ cpuMs: 1 }, { cpuMs: 2_500, memoryBytes: 7_000 }]) {
       api.state.run('sorts');

@@ -6,21 +6,21 @@ import {
   keeperOrder,
   storedResult,
 } from '../../../../../actors/executor/keeper/messages.ts';
-import { type ExecutionId, type Stamp, wallNs } from '../../../../../src/common/units.ts';
+import { type AttemptId, type Stamp, wallNs } from '../../../../../src/common/units.ts';
 import { systemTimers } from '../../../../../src/platform/timers.ts';
-import type { ExecutionEvents, Executor } from '../../../../../src/state/jobs/executors.ts';
+import type { AttemptEvents, Executor } from '../../../../../src/state/jobs/executors.ts';
 import { encodeText } from '../../../../../src/state/outputs/outputs.ts';
 import { MemoryLink } from '../../../../support/fakes/memory-link.ts';
 import { readSources } from '../../../../support/repository/source-tree.ts';
 
-const id = '7-n0' as ExecutionId;
+const id = '7-n0' as AttemptId;
 const facts = { id, stamp: 7n as Stamp, cause: 'schedule', outputLimitBytes: 9, needsLease: true } as const;
 const line = encodeText('a\n');
 const result = { success: false, error: 'exit status 3', output: line, droppedBytes: 0, exitCode: 3 };
 
 /** Returns a keeper with one running attempt. */
 function open() {
-  const jobs: ExecutionEvents[] = [];
+  const jobs: AttemptEvents[] = [];
   const state = { hasExited: false, stored: new Set<string>() };
   const executor: Executor = {
     start: (_, events) => {

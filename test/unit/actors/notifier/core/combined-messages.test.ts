@@ -3,7 +3,7 @@ import { CombinedMessages } from '../../../../../actors/notifier/core/combined-m
 import type { AddressedLetter } from '../../../../../actors/notifier/core/effects.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { compareTitles, mailTexts } from '../../../../../src/notifications/message-texts.ts';
-import type { Notification, NotifiedExecution } from '../../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedAttempt } from '../../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../../src/notifications/notifications.ts';
 
 const ann = { type: 'mail', to: 'ann@b.c' } as const;
@@ -30,7 +30,7 @@ beforeEach(() => {
   });
 });
 
-function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedExecution {
+function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedAttempt {
   const ended = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome, node };
   return { ...ended, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, output, executions: [ended] };
 }

@@ -46,7 +46,7 @@ describe('carillon backup and restore', () => {
   const backup = (...args: string[]) => source.cli(['backup', ...args], terminal, folder.path);
   const restore = (...args: string[]) => target.cli(['restore', ...args], terminal, folder.path);
 
-  it('carillon restore restores all jobs and executions of a backup, with a progress bar on a terminal', async () => {
+  it('carillon restore restores all jobs and attempts of a backup, with a progress bar on a terminal', async () => {
     const made = await backup('-o', 'x.backup');
     expect(made).toMatchObject({
       exitCode: 0,
@@ -89,7 +89,7 @@ describe('carillon backup and restore', () => {
     target.create({ name: 'own', disabled: true });
     const enabled = await target.cli(['jobs', 'enable', '--backup', 'x.backup'], terminal, folder.path);
     expect(enabled).toMatchObject({ exitCode: 0, out: expect.stringMatching(/^Enabled 4 jobs\n/) });
-    const ofBackup = (job: JobRecord | undefined) => [job?.name, job?.disabled, job?.successCount, job?.executionsKept];
+    const ofBackup = (job: JobRecord | undefined) => [job?.name, job?.disabled, job?.successCount, job?.attemptsKept];
     expect(
       jobs(target)
         .filter((job) => job?.name !== 'own')
@@ -248,7 +248,7 @@ describe('carillon backup and restore', () => {
     expect((await restore('x.backup')).exitCode).toBe(0);
     expect(target.requests.filter((request) => request === 'POST /v1/restore')).toHaveLength(2);
     expect(attemptsIn(target, 'b')).toEqual(attemptsIn(source, 'b'));
-    expect(target.harness.state.job('b').executionsKept).toBe(12);
+    expect(target.harness.state.job('b').attemptsKept).toBe(12);
   });
 
   it('carillon restore shows its progress within the records of one job', async () => {

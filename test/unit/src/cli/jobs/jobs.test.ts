@@ -421,7 +421,7 @@ describe('carillon jobs next', () => {
 });
 
 describe('the commands for attempts', () => {
-  it('runs --attempts prints a table, newest execution first', async () => {
+  it('runs --attempts prints a table, newest attempt first', async () => {
     api.create({ name: 'a', executor_config: { command: 'echo one' } });
     await api.cli(['jobs', 'run', 'a']);
     api.harness.runToEnd();
@@ -442,7 +442,7 @@ describe('the commands for attempts', () => {
     expect((await api.cli(['logs', 'a', id, ...options], { ...noTerminal, isOutputTty: true })).out).toBe('one\n');
   });
 
-  it('logs prints the output of the latest execution, or of the given one', async () => {
+  it('logs prints the output of the latest attempt, or of the given one', async () => {
     api.create({ name: 'a', executor_config: { command: 'echo one' } });
     const none = await api.cli(['logs', 'a']);
     expect([none.exitCode, none.error]).toEqual([2, expect.stringContaining('To run it: carillon jobs run a')]);
@@ -461,7 +461,7 @@ describe('the commands for attempts', () => {
     expect((await api.cli(['logs', 'a', '1-x'])).exitCode).toBe(2);
   });
 
-  it('runs --attempts reports that a job has no executions', async () => {
+  it('runs --attempts reports that a job has no attempts', async () => {
     api.create({ name: 'a' });
     expect((await api.cli(['runs', '--attempts', 'a'])).error).toBe('a has no runs yet\n');
     expect((await api.cli(['runs', '--attempts', 'b'])).exitCode).toBe(2);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { isInstanceName, nodeOfInstance } from '../../../../../src/state/jobs/instances/names.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, testMember } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
@@ -36,7 +36,7 @@ async function start(settings: object = {}) {
     state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
   };
   /** Starts the waiting work, and returns all running attempts. With `placement: parent`, this takes two commands. */
-  const assign = (): readonly ExecutionRecord[] => {
+  const assign = (): readonly AttemptRecord[] => {
     place();
     place();
     return state.reader.allNamesAfter('', 100).flatMap((name) => state.running(name));
@@ -51,7 +51,7 @@ async function start(settings: object = {}) {
   const run = (...flags: readonly string[]) => cli('run', 'purge', '--detach', ...flags);
   const runOnAll = async (dry: string) =>
     state.job('purge').perNode ? await run('--param', `dry=${dry}`) : state.run('purge', hosts, { params: { dry } });
-  const stop = (runs: readonly Pick<ExecutionRecord, 'job' | 'runStamp'>[]): void => {
+  const stop = (runs: readonly Pick<AttemptRecord, 'job' | 'runStamp'>[]): void => {
     for (const { job, runStamp } of runs) state.apply({ type: 'stopRun', job, runStamp, nowNs: wallNsOf(state.nowMs) });
   };
   return {
@@ -91,7 +91,7 @@ describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-n
       finish('db-1', 'db-2');
       api.send('POST', '/v1/jobs/purge/run-failed', { headers: personWithRoles(api, ['runner', '']) });
       expect(finish()).toEqual(['db-1 dry=yes', 'db-2 dry=yes']);
-      expect(state.reader.list('unrepeated')).toEqual([]);
+      expect(state.reader.list('notDone')).toEqual([]);
       await again();
       expect(finish()).toEqual([]);
     },

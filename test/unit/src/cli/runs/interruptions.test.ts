@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
+import { createWorkEnd } from '../../../../../actors/executor/core/tracked-attempts.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { WayOfEnding } from '../../../../../src/state/runs/attempts/endings.ts';
 import { ApiHarness } from '../../../../support/api/api-harness.ts';

@@ -17,8 +17,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
     for (const name of names) {
       state.setJob(name);
       state.launch(name, 1);
-      for (const execution of state.running(name))
-        state.finish(execution, 'failed', 'exit status 1\nERROR no database');
+      for (const attempt of state.running(name)) state.finish(attempt, 'failed', 'exit status 1\nERROR no database');
     }
     state.nowMs = wallMs(state.nowMs + 1_000);
   });
@@ -46,7 +45,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
     ]);
     state.assignAll();
     state.nowMs = wallMs(state.nowMs + 20_000);
-    for (const execution of names.flatMap((name) => state.running(name))) state.finish(execution, 'success');
+    for (const attempt of names.flatMap((name) => state.running(name))) state.finish(attempt, 'success');
     const { out } = await rerun('1');
     expect(out).toContain('\nAt this rate: about 17 min left\n');
     expect(linesOf(out).length).toBeLessThanOrEqual(24);
@@ -72,8 +71,7 @@ it('during a burst, status says how many runs wait for each pool, and for how lo
       state.setJob(name, at < 22 ? { pool: 'db' } : { pool: 'mail', owner: 'sales' });
       state.run(name);
     }
-    for (const execution of names.slice(0, 2).flatMap((name) => state.running(name)))
-      state.finish(execution, 'success');
+    for (const attempt of names.slice(0, 2).flatMap((name) => state.running(name))) state.finish(attempt, 'success');
     state.nowMs = wallMs(state.nowMs + 4_000);
     const { out } = await api.cli(['status']);
     expect(out).toMatch(/\nQueues\n.*\n +20 +the pool db +about 40 s left\n +6 +the pool mail +-\n/);
@@ -106,8 +104,8 @@ it('the estimate for a host does not grow while calls are in progress, and the r
   });
   state.apply({ type: 'launch', nowNs: wallNsOf(state.nowMs), items });
   state.nowMs = wallMs(state.nowMs + 10_000);
-  for (const execution of names.slice(0, 2).flatMap((name) => state.running(name)))
-    state.finish({ ...execution, startedAtNs: wallNsOf(state.nowMs) }, 'success');
+  for (const attempt of names.slice(0, 2).flatMap((name) => state.running(name)))
+    state.finish({ ...attempt, startedAtNs: wallNsOf(state.nowMs) }, 'success');
   state.nowMs = wallMs(state.nowMs + 9_000);
   const { out } = await api.cli(['status']);
   expect(out).toMatch(/ 8 +a connection to .* about 40 s left\n/);
@@ -120,7 +118,7 @@ it('status does not suggest dismissing all runs if it only lists those that cann
   const { state } = api.harness;
   state.setJob('pay');
   state.launch('pay', 1);
-  for (const execution of state.running('pay')) state.finish(execution, 'failed', 'exit status 1');
+  for (const attempt of state.running('pay')) state.finish(attempt, 'failed', 'exit status 1');
   for (const name of namesOf(3)) {
     state.nowMs = wallMs(state.nowMs + 1_000);
     api.create({ name, schedule: '@every 1h', executor: undefined, heartbeat: {} });

@@ -128,7 +128,7 @@ describe('keys in carillon top', () => {
   const page = { pageLines: 5, bodyLines: 12 };
   const press = (view: View, ...keys: string[]): View => keys.reduce((at, key) => afterKey(at, key, page), view);
 
-  it('the running executions can be sorted with keys', () => {
+  it('the running attempts can be sorted with keys', () => {
     expect(jobsIn(firstView)).toEqual(['a', 'b', 'c']);
     expect(jobsIn(press(firstView, 'r'))).toEqual(['c', 'b', 'a']);
     expect(jobsIn(press(firstView, 's', 's'))).toEqual(['c', 'a', 'b']);
@@ -198,7 +198,7 @@ describe('carillon top', () => {
     if (stopped !== undefined) state.finish(stopped, 'failed');
     api.create({ name: 'again', retries: 2 });
     api.harness.send('POST', '/v1/jobs/again/run');
-    for (const execution of state.running('again')) state.finish(execution, 'failed');
+    for (const attempt of state.running('again')) state.finish(attempt, 'failed');
 
     const { failing, waiting } = JSON.parse((await api.cli(['top', '--json'])).out);
     expect(state.job('runs').status).toBe('');

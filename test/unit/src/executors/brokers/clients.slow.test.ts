@@ -8,8 +8,8 @@ import { withFiles } from '../../../../../src/executors/brokers/runner.ts';
 import {
   type ClientKind,
   clientKinds,
-  type ExecutionResult,
   type Executor,
+  type ExecutorResult,
 } from '../../../../../src/state/jobs/executors.ts';
 import { errorsWithoutSettings, record } from '../../../../support/api/client-calls.ts';
 import { GrpcTower } from '../../../../support/services/grpc-tower.ts';
@@ -18,13 +18,13 @@ import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 const dist = path.resolve(import.meta.dirname, '../../../../../dist');
 
 interface Run {
-  readonly ended: Promise<ExecutionResult>;
+  readonly ended: Promise<ExecutorResult>;
   stop(): void;
 }
 
 function run(executors: Readonly<Record<ClientKind, Executor>>, kind: ClientKind, config: Record<string, string>): Run {
   let handle = { stop: (_graceMs: number): void => undefined };
-  const ended = new Promise<ExecutionResult>((resolve) => {
+  const ended = new Promise<ExecutorResult>((resolve) => {
     const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
     handle = executors[kind].start({ ...request, config }, { output: () => undefined, ended: resolve });
   });
@@ -94,7 +94,7 @@ describe('pooled connections of executors', () => {
   });
   const use = (name: string): Promise<string> => connections.use(name, never, async (connection) => connection);
 
-  it('connections are reused until an execution fails or the connection is lost', async () => {
+  it('connections are reused until an attempt fails or the connection is lost', async () => {
     expect([await use('a'), await use('a')]).toEqual(['a', 'a']);
     expect(opened).toEqual(['a']);
     await expect(connections.use('a', never, () => Promise.reject(new Error('broken')))).rejects.toThrow('broken');
@@ -105,7 +105,7 @@ describe('pooled connections of executors', () => {
     expect(closed).toEqual(['a', 'a']);
   });
 
-  it('the number of connections is limited: idle ones are closed, and further executions wait', async () => {
+  it('the number of connections is limited: idle ones are closed, and further attempts wait', async () => {
     let finish: () => void = () => undefined;
     const finished = new Promise<void>((resolve) => {
       finish = resolve;
@@ -132,7 +132,7 @@ describe('pooled connections of executors', () => {
     expect(closed).toContain('idle');
   });
 
-  it('an execution can be stopped while it waits for a response', async () => {
+  it('an attempt can be stopped while it waits for a response', async () => {
     const stopping = new AbortController();
     const stuck = connections.use('stuck', stopping.signal, () => new Promise(() => undefined));
     stopping.abort(new Error('stopped'));

@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogFrames } from '../../../../../src/executors/container/engine.ts';
 import { createContainerExecutor } from '../../../../../src/executors/container/executor.ts';
-import { executionLimits } from '../../../../../src/executors/limits.ts';
-import type { ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import { attemptLimits } from '../../../../../src/executors/limits.ts';
+import type { Executor, ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { places } from '../../../../support/processes/kept-executor.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -47,11 +47,11 @@ async function runOnEngine(
   state: Readonly<Record<string, unknown>>,
   silentAt: string | null = null,
   lateOutput: string | null = null,
-): Promise<ExecutionResult> {
+): Promise<ExecutorResult> {
   const folder = new TemporaryFolder();
   const socket = path.join(folder.path, 'engine.sock');
   const asked: string[] = [];
-  const { engineCallTimeoutMs, outputDrainMs } = executionLimits;
+  const { engineCallTimeoutMs, outputDrainMs } = attemptLimits;
   const timers = new HeldTimers([engineCallTimeoutMs, outputDrainMs]);
   async function writeOutput(response: ServerResponse): Promise<void> {
     response.write(frame(1, Buffer.from('ding')));
@@ -76,7 +76,7 @@ async function runOnEngine(
   await once(server, 'listening');
   const executor = place(createContainerExecutor({ socket, nodeKey: 'bells', stopGraceMs: 10_000, timers }));
   const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
-  const result = await new Promise<ExecutionResult>((ended) => {
+  const result = await new Promise<ExecutorResult>((ended) => {
     const handle = executor.start(
       { ...request, config: { image: 'bells', pull: 'always' } },
       { output: () => undefined, ended },
@@ -84,7 +84,7 @@ async function runOnEngine(
     if (silentAt === null) return;
     void waitUntil(() => asked.includes(silentAt), { what: 'the engine receives the call' }).then(() => {
       handle.stop(0);
-      setTimeout(() => timers.fire(executionLimits.engineCallTimeoutMs), 1);
+      setTimeout(() => timers.fire(attemptLimits.engineCallTimeoutMs), 1);
     });
   });
   await new Promise<void>((closed) => executor.close(closed));

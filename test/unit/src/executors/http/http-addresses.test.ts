@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, vi } from 'vitest';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
-import type { ExecutionResult } from '../../../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 
 /** Longer than the time for which Node.js waits by default before it tries the next address. */
 const busyMs = 400;
@@ -29,7 +29,7 @@ it('an HTTP job does not give up the first address of a host only because its ow
   const { port } = server.address() as AddressInfo;
   const config = { method: 'GET', url: `http://two-addresses.example:${port}/` };
   const request = { executionId: '1-n0', jobName: 'a', scheduledAtMs: 0, attempt: 1, config, outputLimitBytes: 1_000 };
-  const result = await new Promise<ExecutionResult>((ended) => {
+  const result = await new Promise<ExecutorResult>((ended) => {
     executor.start(request, { output: () => undefined, ended });
   });
   expect(result).toMatchObject({ success: true, error: '' });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
 import { FileWork, limits } from '../../../../../src/platform/file-work.ts';
-import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import type { AttemptHandle, Executor, ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -15,10 +15,10 @@ let executor: Executor;
 afterEach(() => new Promise<void>((closed) => executor.close(closed)));
 
 /** Starts a job whose CA certificates are in this file. */
-function begin(file: string): { readonly handle: ExecutionHandle; readonly ended: Promise<ExecutionResult> } {
+function begin(file: string): { readonly handle: AttemptHandle; readonly ended: Promise<ExecutorResult> } {
   executor = createHttpExecutor({ version: '1', files: new FileWork(timers) });
-  let end: (result: ExecutionResult) => void = () => undefined;
-  const ended = new Promise<ExecutionResult>((resolve) => {
+  let end: (result: ExecutorResult) => void = () => undefined;
+  const ended = new Promise<ExecutorResult>((resolve) => {
     end = resolve;
   });
   const config = { method: 'GET', url: 'http://127.0.0.1:1/', tlsRootCAsFile: file };

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
-import type { ExecutionResult } from '../../../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { freePorts } from '../../../../support/processes/free-ports.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -56,7 +56,7 @@ describe('HTTP jobs that call nginx', needs('nginx'), () => {
   });
 
   const run = async (path: string, config: Readonly<Record<string, string>>) => {
-    const { success, output, values } = await new Promise<ExecutionResult>((ended) => {
+    const { success, output, values } = await new Promise<ExecutorResult>((ended) => {
       executor.start(
         {
           executionId: '1-n0',

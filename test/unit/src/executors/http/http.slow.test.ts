@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
+import { createWorkEnd } from '../../../../../actors/executor/core/tracked-attempts.ts';
 import {
   createHttpExecutor,
   limits as httpExecutorLimits,
   PreparedRequestCache,
 } from '../../../../../src/executors/http/executor.ts';
 import { httpLimits } from '../../../../../src/http/limits.ts';
-import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import type { AttemptHandle, Executor, ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
 type Config = Record<string, string>;
@@ -52,9 +52,9 @@ const serve = async (handle: (request: IncomingMessage, response: ServerResponse
 const serveRaw = async (handle: (socket: Socket) => void): Promise<string> =>
   `http://${await listen(createTcpServer((socket) => socket.on('error', () => undefined).once('data', () => handle(socket))))}`;
 
-function begin(config: Config, limitBytes = 256_000): { handle: ExecutionHandle; ended: Promise<ExecutionResult> } {
-  let resolveEnded: (result: ExecutionResult) => void = () => undefined;
-  const ended = new Promise<ExecutionResult>((resolve) => {
+function begin(config: Config, limitBytes = 256_000): { handle: AttemptHandle; ended: Promise<ExecutorResult> } {
+  let resolveEnded: (result: ExecutorResult) => void = () => undefined;
+  const ended = new Promise<ExecutorResult>((resolve) => {
     resolveEnded = resolve;
   });
   const request = {
@@ -71,7 +71,7 @@ function begin(config: Config, limitBytes = 256_000): { handle: ExecutionHandle;
 
 const follow = { redirects: 'follow' } as const;
 
-const run = (config: Config, limitBytes?: number): Promise<ExecutionResult> => begin(config, limitBytes).ended;
+const run = (config: Config, limitBytes?: number): Promise<ExecutorResult> => begin(config, limitBytes).ended;
 
 it.each([false, true])(
   'returns its reserve to the leader if the host refuses everybody (planned runs of one job: %s)',
@@ -83,7 +83,7 @@ it.each([false, true])(
     });
     executor = createHttpExecutor({ version: '1.2.3', connectionsPerHost: 1 });
     const config = { url, method: 'GET', expectCode: '200' };
-    const call = (jobName: string, mayReturn: boolean, key?: string): Promise<ExecutionResult> =>
+    const call = (jobName: string, mayReturn: boolean, key?: string): Promise<ExecutorResult> =>
       new Promise((ended) => {
         const request = {
           executionId: '1-n0',
@@ -152,7 +152,7 @@ describe('HTTP jobs recorded from Dkron', () => {
       readonly executor: string;
       readonly executor_config: Config;
     };
-    const [execution] = JSON.parse(steps.find(({ step }) => step === 3)?.response ?? '') as {
+    const [attempt] = JSON.parse(steps.find(({ step }) => step === 3)?.response ?? '') as {
       readonly success: boolean;
       readonly output: string;
     }[];
@@ -161,7 +161,7 @@ describe('HTTP jobs recorded from Dkron', () => {
       success: false,
       output: 'received response code does not match the expected code\n404 page not found',
     };
-    return job.executor === 'http' ? [{ job, expected: job.name === 'hx-notfound' ? corrected : execution }] : [];
+    return job.executor === 'http' ? [{ job, expected: job.name === 'hx-notfound' ? corrected : attempt }] : [];
   });
 
   it('recorded HTTP jobs are available for comparison', () => expect(cases.length).toBeGreaterThan(8));

@@ -5,11 +5,11 @@ import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
+import { createWorkEnd } from '../../../../../actors/executor/core/tracked-attempts.ts';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
 import { httpLimits } from '../../../../../src/http/limits.ts';
 import { describeFailure } from '../../../../../src/notifications/ending-texts.ts';
-import type { ExecutionRequest, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
+import type { AttemptRequest, Executor, ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { newAuthority, serverPair } from '../../../../support/cluster/certificates.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -49,7 +49,7 @@ afterEach(async () => {
   await once(server.close(), 'close');
 });
 
-const call = (config: object = {}, others: Partial<ExecutionRequest> = {}): Promise<ExecutionResult> =>
+const call = (config: object = {}, others: Partial<AttemptRequest> = {}): Promise<ExecutorResult> =>
   new Promise((ended) => {
     const request = {
       executionId: '1-n0',

@@ -1,7 +1,7 @@
 import { execSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, it, vi } from 'vitest';
-import { executionLimits } from '../../../../../src/executors/limits.ts';
+import { attemptLimits } from '../../../../../src/executors/limits.ts';
 import { HostProcess } from '../../../../../src/executors/plugins/host-process.ts';
 import { callPlugin, closeRunner } from '../../../../support/processes/plugin-calls.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -59,7 +59,7 @@ it('loses no output if the executor is busy when a plugin process ends', async (
     do await new Promise(setImmediate);
     while (vi.getTimerCount() === 0);
     execSync(`touch ${folder.path}/go; ${until('written')}`);
-    vi.advanceTimersByTime(executionLimits.outputDrainMs);
+    vi.advanceTimersByTime(attemptLimits.outputDrainMs);
   } finally {
     vi.useRealTimers();
   }

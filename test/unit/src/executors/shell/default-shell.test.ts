@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { createClosingLines } from '../../../../../actors/executor/core/tracked-executions.ts';
+import { createClosingLines } from '../../../../../actors/executor/core/tracked-attempts.ts';
 import { defaultShell, shellWithPipefail } from '../../../../../src/common/shells.ts';
 import { windowsCommand } from '../../../../../src/platform/windows/command.ts';
 import { readContainerConfig } from '../../../../../src/state/jobs/definition/container-config.ts';

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/executors/shell/execution.ts';
+import { limits } from '../../../../../src/executors/shell/attempt.ts';
 import { jobSystem } from '../../../../../src/platform/processes/job-system.ts';
 import type { ProcessRow, ProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';

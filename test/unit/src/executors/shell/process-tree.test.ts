@@ -66,14 +66,14 @@ class ToldTable implements ProcessTable {
   }
 }
 
-describe('the processes of an execution', () => {
+describe('the processes of an attempt', () => {
   const groups: number[] = [];
   afterEach(() => {
     for (const groupId of groups.splice(0)) for (const pid of groupOf(groupId)) process.kill(pid, 'SIGKILL');
   });
 
   it(
-    'all processes of an execution get the signal, including one that was forked while the process table was read',
+    'all processes of an attempt get the signal, including one that was forked while the process table was read',
     needsProc,
     async () => {
       const child = spawn('/bin/sh', ['-c', 'echo ready; read line; sleep 1000 & wait'], { detached: true });
@@ -98,7 +98,7 @@ describe('the processes of an execution', () => {
     },
   );
 
-  it('processes that are older than the main process are not considered part of the execution', () => {
+  it('processes that are older than the main process are not considered part of the attempt', () => {
     const rows = [5, 10, 20].map((pid) => ({ pid, parentPid: 1, groupId: pid, sessionId: pid, startTicks: pid }));
     const read: number[] = [];
     const table = Object.assign(new ToldTable(rows), { hasEnvironmentEntry: (pid: number) => read.push(pid) > 0 });

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
+import { createWorkEnd } from '../../../../../actors/executor/core/tracked-attempts.ts';
 import { describeRedirectedErrors } from '../../../../../src/executors/shell/redirected-errors.ts';
 import { type Config, ShellJobs, scriptConfig } from '../../../../support/processes/shell-jobs.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createShellExecutor } from '../../../../../src/executors/shell/executor.ts';
-import type { ExecutionResult } from '../../../../../src/state/jobs/executors.ts';
+import type { ExecutorResult } from '../../../../../src/state/jobs/executors.ts';
 import { needsRoot } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -17,7 +17,7 @@ describe('the body of a webhook', () => {
     const command = 'echo "$CARILLON_WEBHOOK_BODY"; cat "${CARILLON_WEBHOOK_BODY:-/dev/null}"';
     const request = { executionId: '1-n0', jobName: 'a', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
     const webhookBody = body === null ? undefined : Buffer.from(body);
-    const { output } = await new Promise<ExecutionResult>((ended) => {
+    const { output } = await new Promise<ExecutorResult>((ended) => {
       executor.start(
         { ...request, config: { shell: 'true', command, su, cwd: '/' }, webhookBody },
         { output: () => undefined, ended },

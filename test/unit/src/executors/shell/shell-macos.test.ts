@@ -17,7 +17,7 @@ vi.mock('node:net', async (original) => {
   return { ...real, Socket };
 });
 
-// Without timers, an execution can't give up waiting for its output.
+// Without timers, an attempt can't give up waiting for its output.
 const jobs = new ShellJobs({ mode: 'spawn', timers: { after: () => () => undefined } });
 afterEach(() => new Promise<void>((done) => jobs.executor.close(done)));
 

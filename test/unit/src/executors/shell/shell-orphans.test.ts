@@ -38,7 +38,7 @@ const script = `${setsid} sleep 1000 & a=$!; ${setsid} sh -c "exec sleep 1001" &
 
 describe('processes left by an earlier run of the agent', () => {
   it(
-    'processes of an earlier run are found by their execution ID even if the main process has ended',
+    'processes of an earlier run are found by their attempt ID even if the main process has ended',
     needsProc,
     async () => {
       const [root, ...left] = await leave(`${script.replace('exec sleep 1002', 'exit')}`, {

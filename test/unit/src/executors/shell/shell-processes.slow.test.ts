@@ -18,10 +18,10 @@ const DRAIN_MS = 250;
 const STOP_GRACE_MS = 23_456;
 const OUTPUT_POLL_MS = 500;
 
-/** The main processes by the IDs of their executions, as far as the executor has reported them. */
+/** The main processes by the IDs of their attempts, as far as the executor has reported them. */
 const mainPids = new Map<string, number>();
 
-/** Returns the PIDs of all processes with this execution ID in their environment, or in its process group. */
+/** Returns the PIDs of all processes with this attempt ID in their environment, or in its process group. */
 const carriers = (executionId: string): readonly number[] =>
   listProcesses()
     .filter(

@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../../../src/executors/shell/execution.ts';
+import { limits } from '../../../../../src/executors/shell/attempt.ts';
 import { findInPath } from '../../../../../src/executors/shell/programs.ts';
 import { PsProcessTable } from '../../../../../src/platform/processes/ps-process-table.ts';
 import { listProcesses } from '../../../../runner/processes.mjs';

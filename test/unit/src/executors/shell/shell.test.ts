@@ -32,10 +32,10 @@ function recordings(): readonly Recording[] {
       ({ method, path, status }) => method === 'POST' && path === '/v1/jobs' && status === 201,
     );
     const listed = caseSteps.find(({ path }) => path?.includes('/executions'));
-    const [execution] = JSON.parse(listed?.response || '[]');
-    if (created?.body === undefined || execution === undefined) return [];
+    const [attempt] = JSON.parse(listed?.response || '[]');
+    if (created?.body === undefined || attempt === undefined) return [];
     const { name, executor_config: config } = JSON.parse(created.body);
-    return [{ name, config, success: execution.success, output: execution.output }];
+    return [{ name, config, success: attempt.success, output: attempt.output }];
   });
 }
 
@@ -57,7 +57,7 @@ describe.each(modes)('shell jobs recorded from Dkron, in %s mode', (mode) => {
     const record = await jobs.record(config, name);
     expect(record.success).toBe(success);
     if (output.length < 1_000) expect(record.output).toBe(output);
-    // The recorded list of executions contains only the end of the output.
+    // The recorded list of attempts contains only the end of the output.
     else expect(record.output.endsWith(output)).toBe(true);
   });
 });

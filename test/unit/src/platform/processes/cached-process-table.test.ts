@@ -37,7 +37,7 @@ const treeOf = (table: ProcessTable, mark: string): ProcessTree =>
   new ProcessTree(table, { mark, root: null, groupOutlivesRoot: false });
 
 describe('a process table cached for one turn of the event loop', () => {
-  it('the processes of a thousand executions are found by reading the process table once', () => {
+  it('the processes of a thousand attempts are found by reading the process table once', () => {
     const counting = new CountingTable();
     for (let pid = 1_000_001; pid <= 1_000_100; pid += 1) counting.living.set(pid, `id=${pid}`);
     const table = new CachedProcessTable(counting);

@@ -80,7 +80,7 @@ describe('API tokens', () => {
     ]);
   });
 
-  it('a token that is restricted to a job name prefix only lists matching jobs and executions', () => {
+  it('a token that is restricted to a job name prefix only lists matching jobs and attempts', () => {
     for (const name of ['a-1', 'b-a-1', 'a-2']) api.state.setJob(name);
     for (const name of ['a-1', 'b-a-1']) api.state.launch(name, 10_000);
     const viewer = withToken(tokenOf('ann', { role: 'viewer', jobs: 'a-' }));
@@ -89,9 +89,9 @@ describe('API tokens', () => {
     expect(header(listed, 'X-Total-Count')).toBe('2');
     expect((JSON.parse(textOf(listed)) as { name: string }[]).map(({ name }) => name)).toEqual(['a-1', 'a-2']);
     const busy = JSON.parse(textOf(api.send('GET', '/v1/busy', viewer))) as { job_name: string }[];
-    expect(busy.map((execution) => execution.job_name)).toEqual(['a-1']);
-    const executions = JSON.parse(textOf(api.send('GET', '/v1/executions', viewer))) as { job_name: string }[];
-    expect(executions.map((execution) => execution.job_name)).toEqual(['a-1']);
+    expect(busy.map((attempt) => attempt.job_name)).toEqual(['a-1']);
+    const attempts = JSON.parse(textOf(api.send('GET', '/v1/executions', viewer))) as { job_name: string }[];
+    expect(attempts.map((attempt) => attempt.job_name)).toEqual(['a-1']);
     for (const [route, ofAll] of [
       ['/v1/executions', 200],
       ['/v1/launches?state=lost', 403],

@@ -21,14 +21,14 @@ function launchAt(seconds: number): readonly Command[] {
   const scheduledAtMs = at(seconds);
   const nowNs = wallNsOf(scheduledAtMs);
   const item = { name: jobName('busy'), scheduleRevision: 1, scheduledAtMs, next: null };
-  const execution = { job: jobName('busy'), stamp: stamp(nowNs), node: NODE };
+  const attempt = { job: jobName('busy'), stamp: stamp(nowNs), node: NODE };
   const times = { startedAtNs: nowNs, finishedAtNs: wallNs(nowNs + 1n), retryAtMs: scheduledAtMs };
   return [
     { type: 'launch', nowNs, items: [{ ...item, targets: [{ node: NODE, epoch: epoch(1) }] }] },
     {
       type: 'finish',
       nowNs,
-      items: [{ ...execution, ...times, outcome: 'success', output: new Uint8Array([seconds]), droppedBytes: 0 }],
+      items: [{ ...attempt, ...times, outcome: 'success', output: new Uint8Array([seconds]), droppedBytes: 0 }],
     },
   ];
 }

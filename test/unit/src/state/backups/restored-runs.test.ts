@@ -145,10 +145,10 @@ it.each([
     original.assignAll();
     original.finishAll('child');
   }
-  const { blocked, unrepeated } = restored(original, false).job('child');
+  const { blocked, notDone } = restored(original, false).job('child');
   expect(blocked !== null).toBe(isBlocked);
   expect(blocked).toEqual(original.job('child').blocked);
-  expect(unrepeated).not.toBeNull();
+  expect(notDone).not.toBeNull();
 });
 
 it('a restore keeps the last success of a parent of which retention has only left older runs', () => {

@@ -7,9 +7,9 @@ import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
 import { readCycles } from '../../../../../src/state/runs/chains/cycle-reads.ts';
 import { forgetCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
+import { forgetNotDone } from '../../../../../src/state/runs/not-done/not-done-ledger.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import type { ParentEnd } from '../../../../../src/state/runs/records.ts';
-import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const name = jobName('a');
@@ -29,7 +29,7 @@ function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] 
 function upgrade(before: StateHarness): StateHarness {
   const ledger = new Ledger(before.reader);
   for (const { name: job } of before.reader.jobsAfter('', 10)) {
-    forgetUnrepeated(ledger, job);
+    forgetNotDone(ledger, job);
     const stored = ledger.job(job);
     if (stored !== undefined) {
       const parentEnds = takeParentEnds(ledger, stored);
@@ -60,8 +60,8 @@ function withResults(...outcomes: readonly ('success' | 'failed')[]): StateHarne
   return state;
 }
 
-const unrepeatedSeconds = ({ reader }: StateHarness): readonly number[] =>
-  unrepeatedRuns(reader, name).map(({ atMs }) => (atMs - T0) / 1_000);
+const notDoneSeconds = ({ reader }: StateHarness): readonly number[] =>
+  notDoneRuns(reader, name).map(({ atMs }) => (atMs - T0) / 1_000);
 
 it('a job that has failed since its last success is failing, and all its failures are not repeated', () => {
   const state = upgrade(withResults('failed', 'success', 'failed', 'failed'));
@@ -70,7 +70,7 @@ it('a job that has failed since its last success is failing, and all its failure
     failure: { forMs: T0 + 40_000 },
     lastDone: { forMs: T0 + 20_000 },
   });
-  expect(unrepeatedSeconds(state)).toEqual([10, 30, 40]);
+  expect(notDoneSeconds(state)).toEqual([10, 30, 40]);
 });
 
 it('a trial neither repeats a due time nor ends a failure', () => {
@@ -79,14 +79,14 @@ it('a trial neither repeats a due time nor ends a failure', () => {
   before.run(name, ['n0'], { params: {}, command: 'true' });
   before.finishAll(name);
   const state = upgrade(before);
-  expect([state.job(name).failure?.forMs, unrepeatedSeconds(state)]).toEqual([T0 + 10_000, [10]]);
+  expect([state.job(name).failure?.forMs, notDoneSeconds(state)]).toEqual([T0 + 10_000, [10]]);
 });
 
 it('a manual run that has failed is a request, and no due time', () => {
   const before = withResults();
   before.run(name);
   for (const record of before.running(name)) before.finish(record, 'failed');
-  expect(unrepeatedRuns(upgrade(before).reader, name)).toMatchObject([{ purpose: { id: expect.stringMatching(/./) } }]);
+  expect(notDoneRuns(upgrade(before).reader, name)).toMatchObject([{ purpose: { id: expect.stringMatching(/./) } }]);
 });
 
 it('a child that waits for its second parent runs when that has succeeded', () => {

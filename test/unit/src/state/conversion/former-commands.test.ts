@@ -4,7 +4,7 @@ import type { StringMap } from '../../../../../src/common/string-map.ts';
 import { settingsOfStart, withCurrentDefaults } from '../../../../../src/state/conversion/previous-settings.ts';
 import { upgradeJob } from '../../../../../src/state/conversion/upgrade-jobs.ts';
 import { readEnvironment } from '../../../../../src/state/jobs/definition/environment-config.ts';
-import { executionStart } from '../../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../../support/state/attempt-start.ts';
 import { submitted } from '../../../../support/state/state-harness.ts';
 
 const dump = 'pg_dump shop | gzip > shop.gz';
@@ -59,13 +59,13 @@ describe('a start message', () => {
     ['shell', { command: 'date', env: 'H=a,b' }, { command: 'date', env_json: '{"H":"a,b"}' }],
     ['shell', { command: 'a; b' }, { command: 'a; b' }],
   ])('for %s and %j has %j for agents of 0.13, and the job for all others', (executor, executorConfig, former) => {
-    const start = withCurrentDefaults(executionStart(1n, { executor, executorConfig }));
+    const start = withCurrentDefaults(attemptStart(1n, { executor, executorConfig }));
     expect(start.executorConfig).toEqual(former);
     expect(settingsOfStart(start)).toEqual(executorConfig);
   });
 
   it('keeps plain sh until the cluster has adopted the new defaults', () => {
-    const start = executionStart(1n, { executorConfig: { command: dump } });
+    const start = attemptStart(1n, { executorConfig: { command: dump } });
     expect(settingsOfStart(start)).toEqual({ command: dump, shell: 'true' });
   });
 });

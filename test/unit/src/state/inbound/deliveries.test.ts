@@ -252,7 +252,7 @@ describe('the deliveries of a job', () => {
     const lowered = vi.spyOn(limits as { deliveriesPerJob: number }, 'deliveriesPerJob', 'get').mockReturnValue(200);
     onTestFinished(() => lowered.mockRestore());
     for (let key = 0; key < limits.deliveriesPerJob; key += 1) deliver(key);
-    expect([deliver(-1), state.job('a').unrepeated?.listed]).toEqual(['limit_reached', limits.deliveriesPerJob - 1]);
+    expect([deliver(-1), state.job('a').notDone?.listed]).toEqual(['limit_reached', limits.deliveriesPerJob - 1]);
     state.assignAll();
     state.finishAll('a');
     expect([deliver(0), deliver(-1), state.reader.list('deliveries').length]).toEqual([

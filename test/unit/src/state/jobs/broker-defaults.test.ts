@@ -28,7 +28,7 @@ const kafka = (name: string, more = {}) => ({
 
 async function settingsOfNextStart(name: string) {
   expect((await api.cli(['run', name, '--detach'])).exitCode).toBe(0);
-  const { start } = state.changesOf('executionOpened').at(-1) ?? {};
+  const { start } = state.changesOf('attemptOpened').at(-1) ?? {};
   api.harness.runToEnd();
   return start?.executorConfig;
 }

@@ -4,7 +4,7 @@ import {
   placeholderRemarks,
 } from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
-import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../../src/state/machine/changes.ts';
 import {
   placeholderLookupOf,
   resolvePlaceholders,
@@ -15,11 +15,11 @@ import { StateHarness, submitted } from '../../../../support/state/state-harness
 const written = (name: string): string => `\${${name}}`;
 const cluster = { variable: () => undefined, defaults: () => ({}), fillDates: <Texts>(texts: Texts) => texts };
 
-function startOf(executorConfig: Readonly<Record<string, string>>): ExecutionStart {
+function startOf(executorConfig: Readonly<Record<string, string>>): AttemptStart {
   const state = new StateHarness();
   state.setJob('call', { executor: 'http', executorConfig });
   state.run('call');
-  const [opened] = state.changesOf('executionOpened');
+  const [opened] = state.changesOf('attemptOpened');
   if (opened === undefined) throw new Error('no attempt has started');
   return opened.start;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
-import { scanUnrepeatedOfNode } from '../../../../../src/state/jobs/instances/instance-reads.ts';
+import { scanNotDoneOfNode } from '../../../../../src/state/jobs/instances/instance-reads.ts';
 import { instanceName } from '../../../../../src/state/jobs/instances/names.ts';
 import { limits as historyLimits } from '../../../../../src/state/jobs/job-changes.ts';
 import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
@@ -102,11 +102,11 @@ it('the search for the work of a node finds that of its instances and of all oth
     state.launch(name, 1_000);
     for (const attempt of state.running(name)) state.finish(attempt, 'failed');
   }
-  const all = state.reader.list('unrepeated').map(({ job }) => job);
+  const all = state.reader.list('notDone').map(({ job }) => job);
   expect(all).toHaveLength(18);
   for (const host of [...hosts, '0', 'bb', 'zz']) {
     const found: string[] = [];
-    scanUnrepeatedOfNode(state.reader, nodeName(host), ({ job }) => found.push(job));
+    scanNotDoneOfNode(state.reader, nodeName(host), ({ job }) => found.push(job));
     expect(found, host).toEqual(all.filter((job) => !job.includes('@') || job.slice(job.indexOf('@') + 1) === host));
   }
 });

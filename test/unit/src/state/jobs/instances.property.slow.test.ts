@@ -6,7 +6,7 @@ import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { hashedRanges } from '../../../../../src/state/machine/keys.ts';
 import { RecordSum, type StateHash } from '../../../../../src/state/machine/state-hash.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { launchEach, matchNodes } from '../../../../support/state/fleet-jobs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -132,7 +132,7 @@ class Cluster {
             .slice(-2)
             .map(({ scheduledAtMs, result, executions }) => [scheduledAtMs, result, executions.at(-1)?.attempt]),
           absences: reader.notes(name).map(({ fromMs, result, reason }) => [fromMs, result, reason.code]),
-          owed: unrepeatedRuns(reader, name).map(({ purpose, state }) => [purpose.forMs, state]),
+          owed: notDoneRuns(reader, name).map(({ purpose, state }) => [purpose.forMs, state]),
           waiting: reader.waitingWork(name).map(({ reason, dueAtMs }) => [reason, dueAtMs]),
         };
       }),

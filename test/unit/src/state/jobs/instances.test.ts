@@ -64,7 +64,7 @@ it('the instance of a node that no longer matches is never due, but keeps what i
   const state = withChain();
   runInstances(state, 'dump', nodes, DAY_MS, failsOnA);
   matchNodes(state, 'dump', { unmatched: ['a'] });
-  expect(state.job('dump@a')).toMatchObject({ schedule: '@manually', disabled: false, unrepeated: { listed: 1 } });
+  expect(state.job('dump@a')).toMatchObject({ schedule: '@manually', disabled: false, notDone: { listed: 1 } });
   expect([state.job('dump').status, openProblems(state.reader)]).toEqual(['success', []]);
   state.nowMs = wallMs(state.nowMs + 3 * DAY_MS);
   matchNodes(state, 'dump', { matched: ['a'] });
@@ -76,7 +76,7 @@ it('the removal of a node deletes its instances, and leaves nothing of them', ()
   runInstances(state, 'dump', nodes, DAY_MS, failsOnA);
   state.apply({ type: 'releaseNode', node: nodeName('a'), nowMs: state.nowMs });
   expect([instancesOf(state, 'dump'), instancesOf(state, 'upload')]).toEqual([['dump@b@x:1'], ['upload@b@x:1']]);
-  expect([state.reader.list('unrepeated'), state.reader.list('deletedWork')]).toEqual([[], []]);
+  expect([state.reader.list('notDone'), state.reader.list('deletedWork')]).toEqual([[], []]);
 });
 
 it('running the job creates one rerun with a step for each chosen node, once for each key', () => {
@@ -98,12 +98,12 @@ it('a backup brings back the instances with their runs, owed work, rows and prob
   restored.nowMs = state.nowMs;
   restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
   for (const name of ['dump@a', 'upload@a']) {
-    const { status, unrepeated, tags, dependentJobs } = state.job(name);
+    const { status, notDone, tags, dependentJobs } = state.job(name);
     expect(restored.job(name)).toMatchObject({
       status,
       tags,
       dependentJobs,
-      unrepeated: { listed: unrepeated?.listed },
+      notDone: { listed: notDone?.listed },
     });
   }
   expect(restored.executions('dump@a')).toHaveLength(1);
@@ -124,7 +124,7 @@ it('undoing the deletion of a job brings back its instances with their owed work
   const record = deleted[0] ?? expect.fail();
   const job = { ...readVersion(record.former), id: '' };
   state.apply({ type: 'setJob', nowMs: state.nowMs, job, next: null, ...restoredFields(record) });
-  expect(state.job('dump@a')).toMatchObject({ schedule: '@daily', unrepeated: { listed: 1 } });
+  expect(state.job('dump@a')).toMatchObject({ schedule: '@daily', notDone: { listed: 1 } });
   expect([instancesOf(state, 'dump').length, state.reader.list('deletedWork')]).toEqual([2, []]);
 });
 

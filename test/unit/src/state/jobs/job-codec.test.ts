@@ -12,7 +12,7 @@ import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { executionCodec } from '../../../../../src/state/runs/storage/run-codec.ts';
+import { attemptCodec } from '../../../../../src/state/runs/storage/run-codec.ts';
 import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -149,14 +149,14 @@ it('output times are stored after the fields that release 0.2 reads', () => {
   const [ended] = harness.executions('a');
   expect(ended).toMatchObject({ outputTimes });
   expect(ended).not.toHaveProperty('values');
-  const record = executionCodec.encode({ ...running, outputTimes });
+  const record = attemptCodec.encode({ ...running, outputTimes });
   // Release 0.2 expects a map before the output times, so an empty map is written.
   expect((decodePlain(record) as unknown[]).slice(-4)).toEqual([false, null, [], outputTimes]);
   // Release 0.3 expects bytes before the number of dropped lines, so an empty array is written.
   const cut = { ...running, droppedLines: 7 };
-  expect((decodePlain(executionCodec.encode(cut)) as unknown[]).slice(-2)).toEqual([new Uint8Array(), 7]);
+  expect((decodePlain(attemptCodec.encode(cut)) as unknown[]).slice(-2)).toEqual([new Uint8Array(), 7]);
   for (const more of [cut, { ...running, measured }, { ...cut, outputTimes, measured: { responseBytes: 7 } }])
-    expect(executionCodec.decode(executionCodec.encode(more))).toEqual(more);
+    expect(attemptCodec.decode(attemptCodec.encode(more))).toEqual(more);
 });
 
 it("the encoding of `notify` settings that release 0.1 had hasn't changed", () => {

@@ -67,7 +67,7 @@ describe('deleting a job', () => {
     expect(harness.apply({ type: 'deleteJob', name: jobName('a') })).toMatchObject({ type: 'job' });
   });
 
-  it('deleting a job removes its executions, and ignores their results if these arrive later', () => {
+  it('deleting a job removes its attempts, and ignores their results if these arrive later', () => {
     const harness = new StateHarness();
     harness.setJob('job');
     harness.setJob('job2');
@@ -78,10 +78,10 @@ describe('deleting a job', () => {
     harness.apply({ type: 'deleteJob', name: jobName('job') });
     expect(harness.executions('job')).toEqual([]);
     expect(harness.executions('job2')).toHaveLength(1);
-    expect(harness.changesOf('executionDropped')).toHaveLength(1);
+    expect(harness.changesOf('attemptDropped')).toHaveLength(1);
     harness.setJob('job');
     harness.finish(record, 'failed');
-    expect(harness.job('job')).toMatchObject({ errorCount: 0, executionsKept: 0 });
+    expect(harness.job('job')).toMatchObject({ errorCount: 0, attemptsKept: 0 });
   });
 
   it('deleting a job leaves no records of it in the store, except for the outcomes of its due times and its resolved problems', () => {
@@ -107,8 +107,8 @@ describe('deleting a job', () => {
   });
 });
 
-describe('deleting the executions of a job', () => {
-  it('deleting the executions of a job resets its counters, but keeps running executions, status and `next`', () => {
+describe('deleting the attempts of a job', () => {
+  it('deleting the attempts of a job resets its counters, but keeps running attempts, status and `next`', () => {
     const harness = new StateHarness();
     harness.setJob('job1', {}, [1_800_000_000, 0]);
     harness.run('job1');
@@ -120,7 +120,7 @@ describe('deleting the executions of a job', () => {
       successCount: 0,
       lastSuccess: null,
       status: 'success',
-      executionsKept: 1,
+      attemptsKept: 1,
       openRuns: 1,
     });
     expect(harness.apply({ type: 'deleteExecutions', name: jobName('none') })).toMatchObject({

@@ -77,7 +77,7 @@ const listed = (job: JobRecord): ListedJob => ({
     job.disabled || reportingProcessors.some((name) => Object.hasOwn(job.processors ?? {}, name))
       ? failureWays.direct
       : failureWaysOf(job.ownerEmail !== '', job.notify),
-  unrepeatedUntilMs: job.unrepeated?.expiresMs ?? 0,
+  notDoneUntilMs: job.notDone?.expiresMs ?? 0,
   successCount: job.successCount,
   errorCount: job.errorCount,
   lastSuccess: job.lastSuccess,

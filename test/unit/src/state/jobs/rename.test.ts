@@ -56,14 +56,14 @@ describe('a renamed job', () => {
     state.launch('a', 10_000);
     const [run] = state.running('a');
     rename();
-    expect(state.job('b')).toMatchObject({ openRuns: 1, executionsRunning: 1 });
+    expect(state.job('b')).toMatchObject({ openRuns: 1, attemptsRunning: 1 });
     state.finish(run as never, 'failed', 'first');
     expect(state.reader.waitingWork(b)).toMatchObject([{ job: 'b', attempt: 2 }]);
     state.assignAll();
     state.finish(state.running('b')[0] as never, 'success', 'second');
     expect(state.job('b')).toMatchObject({ openRuns: 0, successCount: 1, errorCount: 1, status: 'success' });
     expect(state.executions('b').map((one) => text(state.reader.output(one)))).toEqual(['first', 'second']);
-    // The outputs are deleted together with the executions.
+    // The outputs are deleted together with the attempts.
     state.apply({ type: 'deleteJob', name: b });
     expect(state.reader.list('outputs')).toEqual([]);
   });

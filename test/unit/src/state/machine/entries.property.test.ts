@@ -194,7 +194,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   }),
 );
 
-const executionFields = {
+const attemptFields = {
   job: name,
   stamp: ns.map(stamp),
   node: text.map(nodeName),
@@ -218,9 +218,9 @@ const executionFields = {
   stop: fc.constantFrom(null, 'request' as const, 'replaced' as const),
   wiped: fc.boolean(),
 };
-const execution = fc.record(
-  { ...executionFields, input },
-  { requiredKeys: Object.keys(executionFields) as (keyof typeof executionFields)[] },
+const attempt = fc.record(
+  { ...attemptFields, input },
+  { requiredKeys: Object.keys(attemptFields) as (keyof typeof attemptFields)[] },
 );
 const note = fc.record({
   job: name,
@@ -239,7 +239,7 @@ const importItem = fc.oneof(
     highWaterMs: ms,
     quarantine: fc.option(text),
   }),
-  fc.record({ type: fc.constant('execution' as const), record: execution, output: fc.uint8Array() }),
+  fc.record({ type: fc.constant('execution' as const), record: attempt, output: fc.uint8Array() }),
   fc.record({ type: fc.constant('note' as const), stamp: ns.map(stamp), note }),
   fc.record({ type: fc.constant('secret' as const), name: text, sealed: fc.uint8Array(), changedAtMs: ms }),
 );

@@ -15,7 +15,7 @@ function running(harness: StateHarness, name: string) {
   return record;
 }
 
-/** Ends the running execution of a job. The clock of its node is an hour ahead of the leader's clock. */
+/** Ends the running attempt of a job. The clock of its node is an hour ahead of the leader's clock. */
 function finishAhead(harness: StateHarness, name: string, outcome: 'success' | 'failed' | 'lost'): void {
   const { job, stamp, node } = running(harness, name);
   const aheadNs = wallNs(BigInt(harness.nowMs + HOUR_MS) * 1_000_000n);
@@ -37,7 +37,7 @@ describe('wrong clocks', () => {
     expect(harness.changesOf('workOpened')).toMatchObject([{ work: { job: 'child', dueAtMs: T0, scheduledAtMs: T0 } }]);
   });
 
-  it("a node's clock that is ahead doesn't delay the rerun of a lost execution, or advance stamps", () => {
+  it("a node's clock that is ahead doesn't delay the rerun of a lost attempt, or advance stamps", () => {
     const harness = new StateHarness();
     harness.setJob('job1', { onLost: 'rerun' });
     harness.run('job1');
@@ -126,7 +126,7 @@ describe('a record that breaks an invariant (P6)', () => {
     expect(harness.run('job1')).toMatchObject({ code: 'job_disabled' });
     const enable = { type: 'setDisabled', nowMs: harness.nowMs, name: jobName('job1'), disabled: false } as const;
     expect(harness.apply({ ...enable, next: null })).toMatchObject({ type: 'job', job: { quarantine: null } });
-    expect(harness.job('job1')).toMatchObject({ disabled: false, openRuns: 1, executionsRunning: 1 });
+    expect(harness.job('job1')).toMatchObject({ disabled: false, openRuns: 1, attemptsRunning: 1 });
     expect(harness.changesOf('jobSet').at(-1)?.schedule.active).toBe(true);
   });
 
@@ -137,7 +137,7 @@ describe('a record that breaks an invariant (P6)', () => {
     broken(harness);
     harness.finish(running(harness, 'job1'), 'success');
     harness.setJob('job1');
-    expect(harness.job('job1')).toMatchObject({ quarantine: null, openRuns: 0, executionsKept: 1 });
+    expect(harness.job('job1')).toMatchObject({ quarantine: null, openRuns: 0, attemptsKept: 1 });
   });
 });
 
@@ -160,13 +160,13 @@ describe('limits of the state', () => {
     expect(harness.reader.statusCounts()).toMatchObject({ other: 4 });
   });
 
-  it('running executions are never deleted, even if there are more than the retention count', () => {
+  it('running attempts are never deleted, even if there are more than the retention count', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
-    for (let index = 1; index <= runLimits.executionsPerJob + 20; index += 1) harness.launch('job1', index);
-    expect(harness.job('job1')).toMatchObject({ executionsKept: 120, executionsRunning: 120 });
+    for (let index = 1; index <= runLimits.attemptsPerJob + 20; index += 1) harness.launch('job1', index);
+    expect(harness.job('job1')).toMatchObject({ attemptsKept: 120, attemptsRunning: 120 });
     for (const record of harness.running('job1').slice(0, 10)) harness.finish(record, 'success');
     harness.launch('job1', 1_000);
-    expect(harness.job('job1')).toMatchObject({ executionsKept: 111, executionsRunning: 111 });
+    expect(harness.job('job1')).toMatchObject({ attemptsKept: 111, attemptsRunning: 111 });
   });
 });

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
-import { executionId, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { attemptIdOf, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { gzip } from '../../../../../src/encoding/gzip.ts';
 import { compressOutput } from '../../../../../src/state/outputs/compressed-outputs.ts';
 import { outputLimits } from '../../../../../src/state/outputs/limits.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { finishItem, StateHarness } from '../../../../support/state/state-harness.ts';
@@ -19,11 +19,11 @@ beforeEach(() => {
   api.state.setJob('a');
 });
 
-function finish(attempts: readonly ExecutionRecord[], output = compressed): string {
+function finish(attempts: readonly AttemptRecord[], output = compressed): string {
   const { state } = api;
   const items = attempts.map((attempt) => ({ ...finishItem(attempt, 'success', '', state.nowMs), ...output }));
   state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items });
-  return attempts.map(({ stamp, node }) => `/v1/jobs/a/executions/${executionId(stamp, node)}/output`).join();
+  return attempts.map(({ stamp, node }) => `/v1/jobs/a/executions/${attemptIdOf(stamp, node)}/output`).join();
 }
 
 function run(output = compressed): string {

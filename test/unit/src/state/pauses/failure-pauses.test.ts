@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 let state: StateHarness;
@@ -57,7 +57,7 @@ it('a lost run does not count if its node reports later that it has succeeded, e
   due('failed');
   state.nowMs = wallMs(state.nowMs + 10_000);
   state.launch('a', 0);
-  const [lost] = state.running('a') as [ExecutionRecord];
+  const [lost] = state.running('a') as [AttemptRecord];
   state.finish(lost, 'lost');
   due('failed');
   expect([state.job('a').failuresInRow, due('failed')]).toEqual([3, false]);

@@ -9,6 +9,6 @@ it('only a job with a pool is counted in the record of a pool', () => {
   state.apply({ type: 'setPool', name: 'disks', size: 1 });
   state.setJob('pooled', { pool: 'disks' });
   state.run('pooled', ['n0', 'n1']);
-  expect(state.job('few')).toMatchObject({ pool: null, executionsWaiting: 1, executionsWaitingForPool: 0 });
-  expect(state.job('pooled')).toMatchObject({ pool: 'disks', placement: null, executionsWaitingForPool: 1 });
+  expect(state.job('few')).toMatchObject({ pool: null, attemptsWaiting: 1, attemptsWaitingForPool: 0 });
+  expect(state.job('pooled')).toMatchObject({ pool: 'disks', placement: null, attemptsWaitingForPool: 1 });
 });

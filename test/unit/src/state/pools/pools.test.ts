@@ -66,7 +66,7 @@ function play(state: StateHarness, one: Step): void {
   }
 }
 
-/** Counts the jobs and executions of a pool from their records, to check the counters of the pool. */
+/** Counts the jobs and attempts of a pool from their records, to check the counters of the pool. */
 function foundIn(state: StateHarness, pool: string) {
   const members: JobRecord[] = [];
   state.reader.eachJob((each) => {
@@ -85,7 +85,7 @@ function foundIn(state: StateHarness, pool: string) {
 }
 
 describe('a pool', () => {
-  it('never starts more executions than its size allows', () => {
+  it('never starts more attempts than its size allows', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const state = new StateHarness();
@@ -96,7 +96,7 @@ describe('a pool', () => {
             expect(counted).toEqual(foundIn(state, name));
             const taken = counted.running + counted.waitingForNode;
             const was = before.get(name);
-            // More executions than allowed can only run after the size was reduced, or after a running job was added to
+            // More attempts than allowed can only run after the size was reduced, or after a running job was added to
             // the pool.
             if (size !== null && one.type !== 'set' && one.type !== 'size')
               expect(taken).toBeLessThanOrEqual(Math.max(size, (was?.running ?? 0) + (was?.waitingForNode ?? 0)));
@@ -107,7 +107,7 @@ describe('a pool', () => {
     );
   });
 
-  it('reports free capacity while executions are waiting', () => {
+  it('reports free capacity while attempts are waiting', () => {
     const state = new StateHarness();
     state.apply({ type: 'setPool', name: 'disks', size: 2 });
     for (const name of jobs) state.setJob(name, { pool: 'disks' });

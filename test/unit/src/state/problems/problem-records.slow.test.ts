@@ -42,7 +42,7 @@ function runAll(names: readonly string[], outcome: 'success' | 'failed', line = 
   const end = { node: NODE, startedAtNs: nowNs, finishedAtNs: wallNs(nowNs + 5_000_000n), outcome };
   const result = { output: new TextEncoder().encode(`exit status 1\n${line}\n`), droppedBytes: 0, retryAtMs: noRetry };
   const items = state
-    .changesOf('executionOpened')
+    .changesOf('attemptOpened')
     .map(({ start: { job, stamp } }) => ({ job, stamp, ...end, ...result }));
   state.apply({ type: 'finish', nowNs, items });
 }

@@ -70,7 +70,7 @@ describe('a run for all nodes, of which some are away', () => {
     const restored = new StateHarness();
     restored.nowMs = fleet.state.nowMs;
     restoreBytes(restored, backupBytes(fleet.state), (command) => restored.apply(command));
-    expect(restored.job('p')).toMatchObject({ status: 'success', unrepeated: null });
+    expect(restored.job('p')).toMatchObject({ status: 'success', notDone: null });
   });
 
   it('lists both the nodes that have failed and those that were away', () => {

@@ -1,20 +1,20 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { storeLimits } from '../../../../../src/store/limits.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
-const outcomeOf = ({ reader }: StateHarness, { job, scheduledAtMs }: ExecutionRecord): string | undefined =>
+const outcomeOf = ({ reader }: StateHarness, { job, scheduledAtMs }: AttemptRecord): string | undefined =>
   new StoredOutcomes(reader, job, testRules).of(scheduledAtMs)?.kind;
 
 function finishAll(harness: StateHarness, name: string, outcome: 'success' | 'failed' | 'lost', output = ''): void {
   for (const record of harness.running(name)) harness.finish(record, outcome, output);
 }
 
-describe('the end of an execution', () => {
-  it('when an execution ends, its record and output are stored separately, and the job status is updated', () => {
+describe('the end of an attempt', () => {
+  it('when an attempt ends, its record and output are stored separately, and the job status is updated', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
     harness.run('job1');
@@ -27,9 +27,9 @@ describe('the end of an execution', () => {
   });
 });
 
-describe('a lost execution that is later reported as succeeded', () => {
-  /** Starts a job on two nodes, and records one execution as lost. Returns this execution. */
-  function loseOne(harness: StateHarness): ExecutionRecord {
+describe('a lost attempt that is later reported as succeeded', () => {
+  /** Starts a job on two nodes, and records one attempt as lost. Returns this attempt. */
+  function loseOne(harness: StateHarness): AttemptRecord {
     harness.adoptRules();
     harness.setJob('job1');
     harness.run('job1', ['n1', 'n2']);

@@ -18,10 +18,10 @@ import {
   repeating,
 } from '../../../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
+import { countNotDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { recordOfPlan } from '../../../../../src/state/runs/planned/planned-record.ts';
 import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import type { Target } from '../../../../../src/state/runs/records.ts';
-import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const job = jobName('a');
@@ -155,7 +155,7 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   queue: ['k N Q Q Q w Q Q S w . . w S', { job: { concurrency: 'queue' }, before: running(2) }],
   capacity: [
     'N N S S S S r S S S . . S S',
-    { job: { maxExecutions: 1 }, progress: { executionsWaiting: runLimits.queuedExecutionsPerJob } },
+    { job: { maxExecutions: 1 }, progress: { attemptsWaiting: runLimits.queuedAttemptsPerJob } },
   ],
 };
 
@@ -179,7 +179,7 @@ function enter(origin: OriginType, situation: Situation) {
   const out: Change[] = [];
   const fate = enterRun(ledger, requestsIn(situation)[origin], out);
   const opened = out.filter(({ type }) => type === 'launchBegan').length;
-  return { fate, opened, listed: countUnrepeated(ledger.job(job) ?? before) - countUnrepeated(before) };
+  return { fate, opened, listed: countNotDoneRuns(ledger.job(job) ?? before) - countNotDoneRuns(before) };
 }
 
 describe.each(Object.entries(obstacles))('with the obstacle %s', (_, [row, situation]) => {

@@ -17,7 +17,7 @@ function fill(harness: StateHarness, name: string, count: number): void {
   }
 }
 
-/** Deletes old executions in the same way as the leader. If `endedBeforeMs` is null, only their number is limited. */
+/** Deletes old attempts in the same way as the leader. If `endedBeforeMs` is null, only their number is limited. */
 const prune = (harness: StateHarness, names: readonly string[], endedBeforeMs: number | null = null): CommandResult =>
   harness.apply({
     type: 'prune',
@@ -29,25 +29,25 @@ const prune = (harness: StateHarness, names: readonly string[], endedBeforeMs: n
 
 const kept = (harness: StateHarness, name: string): number => harness.executions(name).length;
 
-/** Returns the number of stored executions that have an output. */
+/** Returns the number of stored attempts that have an output. */
 const outputs = (harness: StateHarness, name: string): number =>
   harness.executions(name).filter((record) => harness.reader.output(record).length > 0).length;
 
-describe('execution history', () => {
-  it('retains the number of executions set in the job, which may be lower or higher than the default', () => {
+describe('attempt history', () => {
+  it('retains the number of attempts set in the job, which may be lower or higher than the default', () => {
     const harness = new StateHarness();
     harness.setJob('few', { retention: { count: 3, age: null } });
-    harness.setJob('many', { retention: { count: runLimits.executionsPerJob + 20, age: null } });
+    harness.setJob('many', { retention: { count: runLimits.attemptsPerJob + 20, age: null } });
     fill(harness, 'few', 10);
     fill(harness, 'many', 200);
     expect(kept(harness, 'few')).toBe(3);
     // A tenth of the limit is deleted at once.
     expect(kept(harness, 'many')).toBeGreaterThanOrEqual(120);
     expect(kept(harness, 'many')).toBeLessThan(132);
-    expect(harness.job('few')).toMatchObject({ executionsKept: 3, executionsRunning: 0, successCount: 10 });
+    expect(harness.job('few')).toMatchObject({ attemptsKept: 3, attemptsRunning: 0, successCount: 10 });
   });
 
-  it('removes old executions in groups of a tenth of the retention count, at another launch for each job', () => {
+  it('removes old attempts in groups of a tenth of the retention count, at another launch for each job', () => {
     const harness = new StateHarness();
     harness.adoptRules();
     const names = Array.from({ length: 6 }, (_, index) => `job-${index}`);
@@ -67,7 +67,7 @@ describe('execution history', () => {
     );
     expect(dropsByRound.flat().sort()).toEqual(names.toSorted());
     expect(Math.max(...dropsByRound.map((drops) => drops.length))).toBeLessThanOrEqual(names.length / 2);
-    expect(harness.changesOf('executionEnded').some(({ hasSurplus }) => hasSurplus)).toBe(false);
+    expect(harness.changesOf('attemptEnded').some(({ hasSurplus }) => hasSurplus)).toBe(false);
   });
 
   it('is trimmed when the retention count is lowered or removed', () => {
@@ -78,28 +78,28 @@ describe('execution history', () => {
     expect(kept(harness, 'a')).toBe(120);
     harness.setJob('a');
     expect([kept(harness, 'a'), outputs(harness, 'a')]).toEqual([100, 100]);
-    expect(harness.job('a')).toMatchObject({ executionsKept: 100, successCount: 150 });
+    expect(harness.job('a')).toMatchObject({ attemptsKept: 100, successCount: 150 });
     expect(harness.changesOf('jobSet').map(({ schedule }) => schedule.hasSurplus)).toEqual([false, false, false]);
   });
 
-  it('is trimmed by a limited number of executions per command', () => {
+  it('is trimmed by a limited number of attempts per command', () => {
     const harness = new StateHarness();
-    const count = 2 * limits.executionsPerPrune + 100;
+    const count = 2 * limits.attemptsPerPrune + 100;
     harness.setJob('a', { retention: { count, age: null } });
     harness.runOnMany('a', count - 1);
     harness.runOnMany('a', 1);
     harness.setJob('a', { retention: { count: 1, age: null } });
-    expect(kept(harness, 'a')).toBe(count - limits.executionsPerPrune);
+    expect(kept(harness, 'a')).toBe(count - limits.attemptsPerPrune);
     expect(harness.changesOf('jobSet').at(-1)?.schedule.hasSurplus).toBe(true);
     prune(harness, ['a']);
-    expect(kept(harness, 'a')).toBe(count - 2 * limits.executionsPerPrune);
+    expect(kept(harness, 'a')).toBe(count - 2 * limits.attemptsPerPrune);
     prune(harness, ['a']);
-    expect([kept(harness, 'a'), harness.job('a').executionsKept]).toEqual([1, 1]);
+    expect([kept(harness, 'a'), harness.job('a').attemptsKept]).toEqual([1, 1]);
     prune(harness, ['a']);
     expect(kept(harness, 'a')).toBe(1);
   });
 
-  it('retains running executions regardless of their age and number', () => {
+  it('retains running attempts regardless of their age and number', () => {
     const harness = new StateHarness();
     harness.setJob('a', { retention: { count: 2, age: '10s' } });
     for (let index = 0; index < 5; index += 1) harness.launch('a', index * 1_000 + 1_000);
@@ -108,13 +108,13 @@ describe('execution history', () => {
     const [, second] = harness.running('a');
     if (second === undefined) throw new Error('five executions should be running');
     harness.finish(second, 'failed');
-    expect(harness.changesOf('executionEnded').at(-1)?.hasSurplus).toBe(true);
+    expect(harness.changesOf('attemptEnded').at(-1)?.hasSurplus).toBe(true);
     prune(harness, ['a']);
     expect(harness.executions('a').map(({ state }) => state.result)).toEqual(Array(4).fill('running'));
-    expect(harness.job('a')).toMatchObject({ executionsKept: 4, executionsRunning: 4, errorCount: 1 });
+    expect(harness.job('a')).toMatchObject({ attemptsKept: 4, attemptsRunning: 4, errorCount: 1 });
   });
 
-  it('drops executions and their outputs by end time, not by start time', () => {
+  it('drops attempts and their outputs by end time, not by start time', () => {
     const harness = new StateHarness();
     harness.setJob('a', { retention: { count: 100, age: '1m' } });
     harness.launch('a', 1);
@@ -131,12 +131,12 @@ describe('execution history', () => {
     expect(kept(harness, 'a')).toBe(7);
     expect(harness.executions('a')[0]?.stamp).toBe(slow.stamp);
     expect(outputs(harness, 'a')).toBe(6);
-    expect(harness.job('a')).toMatchObject({ executionsKept: 7, successCount: 11, status: 'success' });
+    expect(harness.job('a')).toMatchObject({ attemptsKept: 7, successCount: 11, status: 'success' });
   });
 
-  it('is trimmed for several jobs with one command, by a limited number of executions', () => {
+  it('is trimmed for several jobs with one command, by a limited number of attempts', () => {
     const harness = new StateHarness();
-    const count = limits.executionsPerPrune - 100;
+    const count = limits.attemptsPerPrune - 100;
     for (const name of ['a', 'b']) {
       harness.setJob(name, { retention: { count: jobLimits.maxRetentionCount, age: '10s' } });
       harness.runOnMany(name, count);

@@ -22,7 +22,7 @@ it('a job that has failed and missed runs while the clock was ahead works again 
   run(HOUR_MS + 10_000, 'success');
   run(HOUR_MS + 20_000, 'failed');
   state.apply({ type: 'rewindClock', nowMs: wallMs(T0 + 5_000), items: [{ job: name, next: null }] });
-  expect(state.job('a').unrepeated?.listed).toBe(1);
+  expect(state.job('a').notDone?.listed).toBe(1);
   run(10_000, 'success');
   expect(state.job('a')).toMatchObject({ status: 'success', failure: null, lastDone: { forMs: T0 + 10_000 } });
   expect(openProblems(state.reader)).toEqual([]);

@@ -18,7 +18,7 @@ it.each([
   state.setJob('poll', fields);
   failuresAfter(12, 'failed');
   const onMonday = failuresAfter(150, 'success');
-  expect(state.job('poll').executionsKept).toBeLessThan(120);
+  expect(state.job('poll').attemptsKept).toBeLessThan(120);
   state.pass(31 * DAY_MS);
   expect([onMonday, failuresAfter(10, 'success')]).toEqual(expected);
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { executionId, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { attemptIdOf, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
 import { plainEnding } from '../../../../../src/state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { NotifiedWorld } from '../../../../support/state/notified-world.ts';
@@ -11,7 +11,7 @@ import { finishItem } from '../../../../support/state/state-harness.ts';
 
 const HOUR = 3_600_000;
 
-function attemptOf(world: FateWorld, name: string): ExecutionRecord {
+function attemptOf(world: FateWorld, name: string): AttemptRecord {
   world.state.assignAll();
   const attempt = world.state.running(name).at(-1);
   if (attempt === undefined) throw new Error(`${name} is not running`);
@@ -20,7 +20,7 @@ function attemptOf(world: FateWorld, name: string): ExecutionRecord {
 
 function finish(
   world: FateWorld,
-  attempt: ExecutionRecord,
+  attempt: AttemptRecord,
   outcome: FinishItem['outcome'],
   more: Partial<FinishItem> = {},
 ): void {
@@ -144,7 +144,7 @@ describe('a node that returns with a lost attempt', () => {
   it('can have it stopped again while it is still running', () => {
     const { world, attempt } = lost();
     const stop = (): number =>
-      world.send('POST', `/v1/jobs/p/executions/${executionId(attempt.stamp, attempt.node)}/stop`).status;
+      world.send('POST', `/v1/jobs/p/executions/${attemptIdOf(attempt.stamp, attempt.node)}/stop`).status;
     expect(stop()).toBe(409);
     const { job, stamp, node } = attempt;
     world.state.apply({ type: 'noteRunning', nowMs: world.state.nowMs, items: [{ job, stamp, node }] });
@@ -163,8 +163,8 @@ describe('an application that reports a result', () => {
     world.save('p', { schedule: '@every 1m', executor: 'http', executor_config: config, ...settings });
     world.save('child', { parent_job: 'p' });
     world.tick('p');
-    const report = ({ stamp, node }: ExecutionRecord, suffix = ''): number =>
-      world.send('POST', `/ping/${resultToken(key, { job: 'p', execution: executionId(stamp, node) })}${suffix}`)
+    const report = ({ stamp, node }: AttemptRecord, suffix = ''): number =>
+      world.send('POST', `/ping/${resultToken(key, { job: 'p', execution: attemptIdOf(stamp, node) })}${suffix}`)
         .status;
     return { world, report, attempt: attemptOf(world, 'p') };
   }

@@ -33,15 +33,15 @@ describe('scheduled launches (P1)', () => {
   });
 });
 
-describe('rollouts on more nodes than executions of a job may wait', () => {
-  const nodes = Array.from({ length: runLimits.queuedExecutionsPerJob + 100 }, (_, index) => `n${index}`);
+describe('rollouts on more nodes than attempts of a job may wait', () => {
+  const nodes = Array.from({ length: runLimits.queuedAttemptsPerJob + 100 }, (_, index) => `n${index}`);
   const rollout = { atOnce: 10, stopAfter: null };
 
   it('run on all nodes, but further launches are refused until enough of these have finished', () => {
     const harness = new StateHarness();
     harness.setJob('job1', { rollout, retries: 1 });
     harness.launch('job1', 10_000, nodes);
-    expect(harness.job('job1')).toMatchObject({ executionsRunning: 10, executionsWaiting: nodes.length - 10 });
+    expect(harness.job('job1')).toMatchObject({ attemptsRunning: 10, attemptsWaiting: nodes.length - 10 });
     expect(harness.run('job1')).toMatchObject({ type: 'refused', code: 'limit_reached' });
     harness.launch('job1', 20_000, nodes);
     expect(harness.reader.notes(jobName('job1'))).toMatchObject([{ kind: 'skipped', fromMs: T0 + 20_000 }]);
@@ -53,7 +53,7 @@ describe('rollouts on more nodes than executions of a job may wait', () => {
       { job: retry.job, stamp: retry.stamp, targets: [{ node: NODE, epoch: epoch(1), waits: true }] },
     ] as const;
     harness.apply({ type: 'assign', nowNs: wallNs(BigInt(T0 + 21_000) * 1_000_000n), items });
-    expect(harness.job('job1')).toMatchObject({ openRuns: 1, executionsWaitingForNode: 1 });
+    expect(harness.job('job1')).toMatchObject({ openRuns: 1, attemptsWaitingForNode: 1 });
   });
 
   it('can be started manually', () => {
@@ -113,12 +113,12 @@ describe('manual runs', () => {
 });
 
 describe('the default retention', () => {
-  it('the default retention keeps the newest executions and every running one', () => {
+  it('the default retention keeps the newest attempts and every running one', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
     harness.launch('job1', 1);
     const unfinished = one(harness);
-    for (let index = 2; index <= runLimits.executionsPerJob + 10; index += 1) {
+    for (let index = 2; index <= runLimits.attemptsPerJob + 10; index += 1) {
       harness.launch('job1', index);
       const record = harness.running('job1').at(-1);
       if (record === undefined) throw new Error('no execution is running');
@@ -126,9 +126,9 @@ describe('the default retention', () => {
     }
     harness.apply({ type: 'prune', items: [{ job: unfinished.job, endedBeforeMs: null }] });
     const kept = harness.executions('job1');
-    expect(kept).toHaveLength(runLimits.executionsPerJob);
+    expect(kept).toHaveLength(runLimits.attemptsPerJob);
     expect(kept[0]?.stamp).toBe(unfinished.stamp);
-    expect(harness.job('job1').executionsKept).toBe(runLimits.executionsPerJob);
-    expect(harness.job('job1').successCount).toBe(runLimits.executionsPerJob + 9);
+    expect(harness.job('job1').attemptsKept).toBe(runLimits.attemptsPerJob);
+    expect(harness.job('job1').successCount).toBe(runLimits.attemptsPerJob + 9);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { StoredTables } from '../../../../../src/state/machine/stored-tables.ts';
-import { countUnrepeated, unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { countNotDoneRuns, notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { endAttempts, hostName, hostNames } from '../../../../support/state/fleet-jobs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -17,9 +17,9 @@ it('a child that is always blocked keeps a bounded number of attempts of its par
     endAttempts(state, state.running(job), (node) => (node === hostName(0) ? 'Permission denied' : null));
   }
   state.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
-  expect(state.job(job).executionsKept).toBe(10_000);
-  expect(unrepeatedRuns(state.reader, jobName('upload'))).toHaveLength(10);
-  expect([job, 'upload'].map((name) => countUnrepeated(state.job(name)))).toEqual([13, 13]);
+  expect(state.job(job).attemptsKept).toBe(10_000);
+  expect(notDoneRuns(state.reader, jobName('upload'))).toHaveLength(10);
+  expect([job, 'upload'].map((name) => countNotDoneRuns(state.job(name)))).toEqual([13, 13]);
 });
 
 it('the late success of one node does not read the attempts on the others', () => {
@@ -33,7 +33,7 @@ it('the late success of one node does not read the attempts on the others', () =
   const tables = scan.mock.calls.map(([table]) => table);
   scan.mockRestore();
   expect(tables).not.toContain('attempts');
-  expect(unrepeatedRuns(state.reader, job)).toMatchObject([{ nodes: hostNames(2) }]);
+  expect(notDoneRuns(state.reader, job)).toMatchObject([{ nodes: hostNames(2) }]);
 });
 
 it('only a few ends of a run on many nodes, and its last one, make the scheduler search for surplus attempts', () => {
@@ -41,7 +41,7 @@ it('only a few ends of a run on many nodes, and its last one, make the scheduler
   state.setJob(job);
   state.launch(job, 1_000, hostNames(1_000));
   endAttempts(state, state.running(job), () => null);
-  const ends = state.changesOf('executionEnded');
+  const ends = state.changesOf('attemptEnded');
   expect(ends.filter(({ hasSurplus }) => hasSurplus).length).toBeLessThanOrEqual(10);
   expect(ends.at(-1)).toMatchObject({ hasSurplus: true });
 });

@@ -4,7 +4,7 @@ import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { problemsOfJob } from '../../../../../src/state/problems/problem-reads.ts';
 import { rowsOf } from '../../../../../src/state/runs/node-rows/row-reads.ts';
 import { isCounting, isFailing } from '../../../../../src/state/runs/node-rows/spread.ts';
-import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { type ErrorOn, endAttempts, hostName, hostNames } from '../../../../support/state/fleet-jobs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
@@ -102,13 +102,13 @@ it("retention keeps each node's latest attempt and latest failure, and little el
 it('a run that fails on more than a thousand nodes remembers them', () => {
   const state = withJob();
   run(state, hostNames(1_200), (node) => (node < hostName(1_100) ? 'Permission denied' : null));
-  expect(unrepeatedRuns(state.reader, job)[0]?.nodes).toEqual(hostNames(1_100));
+  expect(notDoneRuns(state.reader, job)[0]?.nodes).toEqual(hostNames(1_100));
 });
 
 it('a job with max_executions starts although more than a thousand of its nodes have to wait', () => {
   const state = withJob({ maxExecutions: 5 });
   state.launch(job, 1_000, hostNames(1_010));
-  expect(state.job(job)).toMatchObject({ executionsRunning: 5, executionsWaiting: 1_005 });
+  expect(state.job(job)).toMatchObject({ attemptsRunning: 5, attemptsWaiting: 1_005 });
 });
 
 it('the totals always match the rows', () => {

@@ -15,7 +15,7 @@ function begin() {
   return { state, record, note };
 }
 
-it('never forgets that the Job of a running execution was created, and stores no progress after its end', () => {
+it('never forgets that the Job of a running attempt was created, and stores no progress after its end', () => {
   const { state, record, note } = begin();
   note({ isCreated: true });
   note({ waitingFor: 'the API server' });
@@ -23,7 +23,7 @@ it('never forgets that the Job of a running execution was created, and stores no
   state.finish(record, 'success');
   note({ waitingFor: 'nothing' });
   expect(state.executions('sync')[0]?.progress).toBeUndefined();
-  expect(state.changesOf('executionWaiting')).toMatchObject([{ job: 'sync', reason: 'the API server' }]);
+  expect(state.changesOf('attemptWaiting')).toMatchObject([{ job: 'sync', reason: 'the API server' }]);
 });
 
 it.each([

@@ -5,7 +5,7 @@ import { tables } from '../../../../../src/state/machine/tables.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
 import type { AttemptResult } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { findMissedDueTime } from '../../../../../src/state/runs/deadlines/done-by.ts';
-import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { countNotDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { DAY_MS, hook, OwedWork } from '../../../../support/state/owed-work.ts';
 
@@ -46,11 +46,11 @@ describe('work is owed for each input', () => {
       state.pass(DAY_MS);
     }
     for (let day = 0; day < 7; day += 1) {
-      expect(countUnrepeated(state.job('j'))).toBeGreaterThan(day < 6 ? 210 : 200);
+      expect(countNotDoneRuns(state.job('j'))).toBeGreaterThan(day < 6 ? 210 : 200);
       runDue('j', 'success');
       state.pass(DAY_MS);
     }
-    expect([state.listed, countUnrepeated(state.job('j'))]).toEqual([['j 1 failed'], 1]);
+    expect([state.listed, countNotDoneRuns(state.job('j'))]).toEqual([['j 1 failed'], 1]);
   });
 
   it('and for a node that later successes have left out, until it is removed', () => {
@@ -337,7 +337,7 @@ describe('a paused job', () => {
     const restored = new OwedWork();
     restored.nowMs = wallMs(state.nowMs + days * DAY_MS);
     restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
-    expect(restored.reader.list('unrepeated').map((run) => `${run.job} ${run.state}`)).toEqual(listed);
+    expect(restored.reader.list('notDone').map((run) => `${run.job} ${run.state}`)).toEqual(listed);
     expect(restored.workOff()).toEqual([]);
   });
 
@@ -642,7 +642,7 @@ describe('the list is data', () => {
     restored.nowMs = state.nowMs;
     for (let times = 0; times < 2; times += 1)
       restoreBytes(restored, backupBytes(state), (command) => restored.apply(command));
-    expect(restored.reader.list('unrepeated')).toEqual(state.reader.list('unrepeated'));
+    expect(restored.reader.list('notDone')).toEqual(state.reader.list('notDone'));
   });
 
   it('and a deletion ends its problem at the time of the deletion', () => {
@@ -654,12 +654,12 @@ describe('the list is data', () => {
 
   it('and a wrong count of it quarantines the job, until it is saved again', () => {
     const job = state.job('pay');
-    const value = tables.progress.encode({ ...job, unrepeated: { ...job.unrepeated!, listed: 0 } });
+    const value = tables.progress.encode({ ...job, notDone: { ...job.notDone!, listed: 0 } });
     state.store.publish([{ key: tableKey('progress', 'pay').slice(), value }]);
     state.restart();
     state.dismiss('pay');
     expect(state.job('pay')).toMatchObject({ disabled: true, quarantine: expect.stringContaining('not natural') });
     state.setJob('pay', payments);
-    expect(state.job('pay')).toMatchObject({ quarantine: null, unrepeated: null });
+    expect(state.job('pay')).toMatchObject({ quarantine: null, notDone: null });
   });
 });

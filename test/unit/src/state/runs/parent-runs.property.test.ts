@@ -28,7 +28,7 @@ it('readValues returns values or reports the invalid line, whatever the file con
   );
 });
 
-it('a child launch receives the executions, output and values of the last attempts of its parent', () => {
+it('a child launch receives the attempts, output and values of the last attempts of its parent', () => {
   const harness = new StateHarness();
   harness.setJob('parent', { retries: 1 });
   harness.setJob('child', { parentJob: 'parent', schedule: '' });

@@ -77,7 +77,7 @@ describe('a planned run', () => {
     expect(state.running('a')).toMatchObject([
       { cause: 'manual', scheduledAtMs: T0 + HOUR, input: { params: { day: 'y' } } },
     ]);
-    expect(state.changes.filter(({ type }) => type === 'executionOpened')).toMatchObject([
+    expect(state.changes.filter(({ type }) => type === 'attemptOpened')).toMatchObject([
       { start: { executorConfig: { command: 'new' } } },
     ]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, type NodeName, nodeName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../../src/state/machine/changes.ts';
 import type { RunInput, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -14,8 +14,8 @@ function stateWith(fields: Partial<SubmittedJob> = {}): StateHarness {
   return state;
 }
 
-const lastStart = (state: StateHarness): ExecutionStart | undefined =>
-  state.changes.flatMap((change) => (change.type === 'executionOpened' ? [change.start] : [])).at(-1);
+const lastStart = (state: StateHarness): AttemptStart | undefined =>
+  state.changes.flatMap((change) => (change.type === 'attemptOpened' ? [change.start] : [])).at(-1);
 
 const workOf = (state: StateHarness): readonly UnplacedWork[] => state.reader.list('work');
 

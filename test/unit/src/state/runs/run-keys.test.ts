@@ -10,7 +10,7 @@ it('removes expired idempotency keys when new ones are stored', () => {
     state.nowMs = wallMs(state.nowMs + 3_600_000);
     const result = state.run('load', ['n0'], undefined, `hour-${hour}`);
     expect(result.type).toBe('launched');
-    for (const execution of state.running('load')) state.finish(execution, 'success');
+    for (const attempt of state.running('load')) state.finish(attempt, 'success');
   }
   expect(state.reader.list('runKeys')).toHaveLength(runLimits.runKeyMs / 3_600_000);
   expect(state.reader.list('runKeyOrder')).toHaveLength(runLimits.runKeyMs / 3_600_000);

@@ -2,22 +2,22 @@ import { expect, it } from 'vitest';
 import type { StringMap } from '../../../../../src/common/string-map.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
-import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
+import type { AttemptStart } from '../../../../../src/state/machine/changes.ts';
 import { fillRunDates } from '../../../../../src/state/runs/placeholders/fill-run-dates.ts';
 import {
   placeholderLookupOf,
   resolvePlaceholders,
 } from '../../../../../src/state/runs/placeholders/run-placeholders.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
-import { executionStart } from '../../../../support/state/execution-start.ts';
+import { attemptStart } from '../../../../support/state/attempt-start.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const variables: StringMap = { region: 'eu west', list: 'a,PATH=/x', sly: '${secret.token}', up: '..' };
 const scheduledAtMs = wallMs(Date.parse('2026-03-01T06:00:00.050Z'));
 
-const resolved = (executor: string, config: StringMap, fields: Partial<ExecutionStart> = {}) =>
+const resolved = (executor: string, config: StringMap, fields: Partial<AttemptStart> = {}) =>
   resolvePlaceholders(
-    executionStart(1n, { executor, executorConfig: { placeholders: 'strict', ...config }, scheduledAtMs, ...fields }),
+    attemptStart(1n, { executor, executorConfig: { placeholders: 'strict', ...config }, scheduledAtMs, ...fields }),
     {
       variable: (name) => variables[name],
       defaults: () => ({ day: '${run.date}', run: '${run.attempt}', branch: 'main' }),
@@ -73,7 +73,7 @@ it('a run fails if a date in a parameter has the format of another language', ()
 
 it.each([{}, { placeholders: 'basic' }])('a job with %j runs with its placeholders as in release 0.6', (mode) => {
   const rest = '${var.region} ${var.tenant} ${run.date} ${run.today} ${value.id} ${param.other}';
-  const sent = (body: string, fields: Partial<ExecutionStart> = {}) => {
+  const sent = (body: string, fields: Partial<AttemptStart> = {}) => {
     const { start, problem } = resolved('http', {}, { executorConfig: { ...mode, body }, ...fields });
     return problem ?? fillPlaceholders({ body }, placeholderLookupOf(start)).body;
   };

@@ -12,7 +12,7 @@ import { OutcomeCache } from '../../../../../src/state/runs/history/outcome-cach
 import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { noRetry } from '../../../../../src/state/runs/launch/launch-rules.ts';
 import { dateOfRun } from '../../../../../src/state/runs/placeholders/fill-run-dates.ts';
-import { absentRuns, type ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import { type AttemptRecord, absentRuns } from '../../../../../src/state/runs/records.ts';
 import { reportRuns, type StepTotals } from '../../../../../src/state/runs/report/report.ts';
 import { finishItem, NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -38,7 +38,7 @@ const verdictOf = (harness: StateHarness) => ({
   children: ['on-success', 'on-failure'].filter((child) => harness.job(child).openRuns > 0),
 });
 
-function runningOn(harness: StateHarness, node: string, job = 'parent'): ExecutionRecord {
+function runningOn(harness: StateHarness, node: string, job = 'parent'): AttemptRecord {
   const found = harness.running(job).find((one) => one.node === node);
   if (found === undefined) throw new Error(`${job} is not running on ${node}`);
   return found;
@@ -218,7 +218,7 @@ it('a launch causes at most six writes, including retention, and no reads for ha
     const end = { ...node, startedAtNs: nowNs, finishedAtNs: wallNs(nowNs + 5_000_000n), outcome: 'success' } as const;
     const result = { output: new TextEncoder().encode('done\n'), droppedBytes: 0, retryAtMs: noRetry };
     const items = harness
-      .changesOf('executionOpened')
+      .changesOf('attemptOpened')
       .map(({ start: { job, stamp } }) => ({ job, stamp, ...end, ...result }));
     harness.apply({ type: 'finish', nowNs, items });
   };
@@ -230,7 +230,7 @@ it('a launch causes at most six writes, including retention, and no reads for ha
   expect((harness.readsForHashes - hashReadsBefore) / (20 * names.length)).toBeLessThan(0.1);
   const writes = commit.mock.calls.reduce((sum, [batch]) => sum + batch.length, 0);
   expect(harness.job('job-0')).toMatchObject({ successCount: 130 });
-  expect(harness.job('job-0').executionsKept).toBeLessThan(110);
+  expect(harness.job('job-0').attemptsKept).toBeLessThan(110);
   expect(writes / (20 * names.length)).toBeLessThanOrEqual(6);
 });
 

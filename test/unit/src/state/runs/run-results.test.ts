@@ -3,7 +3,7 @@ import { nodeName, stamp } from '../../../../../src/common/units.ts';
 import { guessRepetitions } from '../../../../../src/state/conversion/previous-attempts.ts';
 import { correctedState, plainStates } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { because, type Reason } from '../../../../../src/state/runs/reasons/reasons.ts';
-import { type ExecutionRecord, type ExecutionState, newRun, type Run } from '../../../../../src/state/runs/records.ts';
+import { type AttemptRecord, type AttemptStateName, newRun, type Run } from '../../../../../src/state/runs/records.ts';
 import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/results/run-results.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -13,7 +13,7 @@ state.launch('a', 1);
 const started = state.running('a')[0] ?? expect.fail('the job is not running');
 
 /** Creates an attempt from a text such as `a1 failed 2`: node, outcome and number of the attempt. */
-function attempt(text: string, at: number): ExecutionRecord {
+function attempt(text: string, at: number): AttemptRecord {
   const [node = '', end = '', number = '1'] = text.split(' ');
   const common = {
     ...started,
@@ -26,7 +26,7 @@ function attempt(text: string, at: number): ExecutionRecord {
   if (end === 'late') return { ...common, state: correctedState({ state: plainStates.lost }, { outcome: 'success' }) };
   if (end === 'late-failure')
     return { ...common, state: correctedState({ state: plainStates.lost }, { outcome: 'failed' }) };
-  return { ...common, state: plainStates[end as ExecutionState] };
+  return { ...common, state: plainStates[end as AttemptStateName] };
 }
 
 const unfinished = (pending: number): Run => newRun(started.job, started.runStamp, T0, 'schedule', pending);
@@ -48,7 +48,7 @@ describe('the result of a run', () => {
     ['failed', ['a1 lost', 'a2 failed 2']],
     ['partially_failed', ['a1 success', 'a2 failed']],
     ['partially_failed', ['a1 success', 'a2 lost', 'a3 success']],
-    // A lost execution on one of several nodes was repeated on a node that had already succeeded.
+    // A lost attempt on one of several nodes was repeated on a node that had already succeeded.
     ['succeeded', ['a1 success', 'a2 lost', 'a1 success 2']],
     ['partially_failed', ['a1 success', 'a2 lost', 'a3 failed', 'a1 success 2']],
     // The retries of two nodes ran on the same node.
@@ -75,7 +75,7 @@ describe('the result of a run', () => {
     expect(results).toEqual([null, 'succeeded']);
   });
 
-  it("a success doesn't depend on the order of the executions", () => {
+  it("a success doesn't depend on the order of the attempts", () => {
     expect(result('a2 success 2', 'a1 failed')).toBe('succeeded');
   });
 });

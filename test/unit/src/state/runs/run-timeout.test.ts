@@ -20,7 +20,7 @@ function timeoutsOf(fields: Partial<SubmittedJob>, endsSeconds: readonly number[
     state.nowMs = wallMs(state.nowMs + 1_000);
     state.assignAll();
   }
-  return state.changesOf('executionOpened').map(({ start }) => start.executorConfig?.timeout);
+  return state.changesOf('attemptOpened').map(({ start }) => start.executorConfig?.timeout);
 }
 
 it.each([
@@ -51,5 +51,5 @@ it('without a limit, attempts keep their settings', () => {
 it('the next run gets the whole time again', () => {
   timeoutsOf({}, [59]);
   state.launch('a', 0);
-  expect(state.changesOf('executionOpened').at(-1)?.start.executorConfig?.timeout).toBe('60s');
+  expect(state.changesOf('attemptOpened').at(-1)?.start.executorConfig?.timeout).toBe('60s');
 });

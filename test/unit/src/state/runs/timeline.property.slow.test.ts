@@ -10,7 +10,7 @@ import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import type { RunEntry } from '../../../../../src/state/machine/reads.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import type { ExecutionRecord, ExecutionState } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord, AttemptStateName } from '../../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { withEndings } from '../../../../support/state/endings.ts';
 import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
@@ -52,7 +52,7 @@ class World extends StateHarness {
     if (this.reader.job(name) === undefined) return null;
     // Ten attempts don't fit into the record of their run.
     const nodes = Array.from({ length: [1, 1, 2, 0, 10][number % 5] ?? 1 }, (_, at) => `n${at}`);
-    const one = (outcome: ExecutionState): readonly ExecutionRecord[] => {
+    const one = (outcome: AttemptStateName): readonly AttemptRecord[] => {
       const records = this.executions(name).filter((record) => record.state.result === outcome);
       return number % 2 === 0 ? records : records.slice(-1);
     };
@@ -127,9 +127,9 @@ it('the timeline lists exactly the stored runs, after any commands in batches of
       const world = played(steps);
       const { stored, expected } = readTimeline(world.reader);
       expect(stored).toEqual(expected);
-      world.reader.eachJob(({ name, quarantine, openRuns, executionsKept }) => {
+      world.reader.eachJob(({ name, quarantine, openRuns, attemptsKept }) => {
         const open = world.reader.runs(name).filter(({ result }) => result === null);
-        expect([quarantine, openRuns, executionsKept]).toEqual([null, open.length, world.executions(name).length]);
+        expect([quarantine, openRuns, attemptsKept]).toEqual([null, open.length, world.executions(name).length]);
       });
       const batched = new StateReader(applyInBatches(world.commands, size));
       expect(readTimeline(batched)).toEqual({ stored, expected });

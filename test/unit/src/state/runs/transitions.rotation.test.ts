@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { executionId, wallNsOf } from '../../../../../src/common/units.ts';
+import { attemptIdOf, wallNsOf } from '../../../../../src/common/units.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
 import type { AttemptState, ReportedResult } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { type ReportKind, transitions } from '../../../../../src/state/runs/attempts/end-attempt.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { NotifiedWorld } from '../../../../support/state/notified-world.ts';
@@ -53,7 +53,7 @@ const [EARLIER_WORD, LAST_WORD] = ['the earlier word\n', 'error: the last word\n
 class Call {
   readonly #api = new FateWorld();
   readonly #notified: NotifiedWorld;
-  readonly #attempt: ExecutionRecord;
+  readonly #attempt: AttemptRecord;
 
   constructor() {
     this.#api.setSecret(`whsec_${key.toString('base64')}`);
@@ -75,12 +75,12 @@ class Call {
     return this.#api.state.executions('p').find(({ stamp }) => stamp === this.#attempt.stamp)?.state;
   }
 
-  #launch(): ExecutionRecord {
+  #launch(): AttemptRecord {
     this.#api.tick('p');
     return this.#api.state.running('p').at(-1) ?? expect.fail('the job must run');
   }
 
-  #finish(attempt: ExecutionRecord, outcome: FinishItem['outcome'], output: string, more?: Partial<FinishItem>): void {
+  #finish(attempt: AttemptRecord, outcome: FinishItem['outcome'], output: string, more?: Partial<FinishItem>): void {
     const { state } = this.#api;
     const nowNs = wallNsOf(state.nowMs);
     const item = { ...finishItem(attempt, outcome, output, state.nowMs), finishedAtNs: nowNs, ...more };
@@ -89,7 +89,7 @@ class Call {
 
   #send([kind, result = 'success']: Report, text: string): void {
     const attempt = this.#attempt;
-    const token = resultToken(key, { job: 'p', execution: executionId(attempt.stamp, attempt.node) });
+    const token = resultToken(key, { job: 'p', execution: attemptIdOf(attempt.stamp, attempt.node) });
     if (kind === 'accepted') this.#finish(attempt, 'success', '', { resultWithinMs: 3_600_000 });
     else if (kind === 'loss') this.#finish(attempt, 'lost', text);
     else if (kind === 'result') this.#finish(attempt, result, text);
@@ -111,7 +111,7 @@ class Call {
   /** Ends with a further run, whose comparison has to find the last success. */
   read() {
     const get = (path: string) => this.#api.ask('GET', `/v1/${path}`);
-    const pathOf = ({ stamp, node }: ExecutionRecord): string => `jobs/p/executions/${executionId(stamp, node)}`;
+    const pathOf = ({ stamp, node }: AttemptRecord): string => `jobs/p/executions/${attemptIdOf(stamp, node)}`;
     const pages = {
       job: get('jobs/p'),
       attempt: get(pathOf(this.#attempt)),

@@ -24,9 +24,9 @@ function isStartedAt(atMs: number): boolean {
   const { state } = api.harness;
   state.nowMs = wallMs(atMs);
   state.launch('a', 0);
-  const [execution] = state.running('a');
-  if (execution !== undefined) state.finish(execution, 'success');
-  return execution !== undefined;
+  const [attempt] = state.running('a');
+  if (attempt !== undefined) state.finish(attempt, 'success');
+  return attempt !== undefined;
 }
 
 async function command(time: string, ...args: readonly string[]): Promise<string> {

@@ -23,7 +23,7 @@ const chain = (starts: readonly Start[], ...durations: readonly number[]): Plann
 };
 
 describe('the planned load', () => {
-  it('averages the active executions of each minute, including jobs that run after others', () => {
+  it('averages the active attempts of each minute, including jobs that run after others', () => {
     const load = new PlannedLoad(8);
     load.add(chain([[1, 1]], 2.5 * minute, 3 * minute));
     load.add(chain([[2, 1]], 15_000));

@@ -91,7 +91,7 @@ describe('after a clock that was ahead is corrected', () => {
     expect(recorded[1]).toEqual(recorded[0]);
   });
 
-  it('executions are still deleted by age, although their stamps are in the future', () => {
+  it('attempts are still deleted by age, although their stamps are in the future', () => {
     harness.setJob('a', { retention: { count: 100, age: '10s' } });
     harness.nowMs = later(hourMs);
     harness.run('a');
@@ -113,11 +113,11 @@ it('a clock that is 29 days behind for a while erases no owed work, and invents 
   harness.setJob('a');
   harness.launch('a', 10_000);
   missed(20_000, 20_000);
-  const owed = harness.reader.list('unrepeated');
+  const owed = harness.reader.list('notDone');
   const items = [{ job: jobName('a'), next: instantOfMs(later(behindMs + 10_000)) }];
   harness.apply({ type: 'rewindClock', nowMs: later(behindMs), items });
   harness.launch('a', behindMs + 10_000);
-  expect([harness.running('a').length, harness.reader.list('unrepeated').length]).toEqual([2, 1]);
+  expect([harness.running('a').length, harness.reader.list('notDone').length]).toEqual([2, 1]);
   const { name, scheduleRevision } = harness.job('a');
   const gap = {
     name,
@@ -129,6 +129,6 @@ it('a clock that is 29 days behind for a while erases no owed work, and invents 
     next: null,
   };
   harness.apply({ type: 'missed', nowMs: later(hourMs), items: [gap] });
-  expect(harness.reader.list('unrepeated')).toEqual(owed);
+  expect(harness.reader.list('notDone')).toEqual(owed);
   expect(harness.job('a')).toMatchObject({ effectiveFromMs: T0, highWaterMs: later(20_000), notesKept: 1 });
 });

@@ -33,7 +33,7 @@ export const shownNodeStates = {
   stopped: 'stopped',
   missed: 'missed',
   unaccounted: 'lost',
-  partly_done: 'unrepeated',
+  partly_done: 'notDone',
   disabled: 'disabled',
   skipped: 'skipped',
   dismissed: 'skipped',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { executionId, idOfStamp, jobName } from '../../../../../../src/common/units.ts';
+import { attemptIdOf, idOfStamp, jobName } from '../../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../../src/state/jobs/records.ts';
 import { createParentVariables } from '../../../../../../src/state/runs/chains/after.ts';
 import { ParentRuns } from '../../../../../../src/state/runs/chains/parent-runs.ts';
@@ -37,7 +37,7 @@ it('with placement: parent, each node gets its own values, output and attempt', 
       {
         job: 'dump',
         status: 'success',
-        executions: [executionId(stamp, node)],
+        executions: [attemptIdOf(stamp, node)],
         output: `dumped ${node}`,
         values: { file: `${node}.sql` },
       },

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { commandLevel } from '../../../../../../src/state/machine/command-levels.ts';
+import { notDoneRuns } from '../../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { firstKeys, planOfRun, readOwn } from '../../../../../../src/state/runs/planned/find-plan.ts';
 import { countPlansUntil } from '../../../../../../src/state/runs/planned/plan-counts.ts';
 import {
@@ -16,7 +17,6 @@ import { isEndedState } from '../../../../../../src/state/runs/planned/plan-stat
 import { isCancelled, type Plan } from '../../../../../../src/state/runs/planned/planned-record.ts';
 import { startedRuns } from '../../../../../../src/state/runs/records.ts';
 import { attemptsOf } from '../../../../../../src/state/runs/storage/attempt-reads.ts';
-import { unrepeatedRuns } from '../../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { sampleOf } from '../../../../../support/sample.ts';
 import { PlanHistory } from '../../../../../support/state/plan-history.ts';
 
@@ -41,7 +41,7 @@ function checkState(history: PlanHistory, { state, home, run }: Plan, about: str
   expect([state === 'running', isEndedState(state)], `${about} is ${state}`).toEqual([isRunning, run.result !== null]);
   // The list of a deleted job is only saved.
   if (reader.job(history.job) === undefined) return;
-  const listed = unrepeatedRuns(reader, history.job).filter(({ purpose }) => purpose.key === run.plan.id);
+  const listed = notDoneRuns(reader, history.job).filter(({ purpose }) => purpose.key === run.plan.id);
   expect(
     listed.map(({ atMs }) => atMs),
     `the list for ${about}, which is ${state}`,
