@@ -146,7 +146,7 @@ export function configPath(given: GivenFlags, host: ConfigHost): string {
  * tests use them, or Kubernetes creates them.
  */
 const foreignVariable =
-  /^CARILLON_(API|CA_FILE|TOKEN|JOB_NAME|NODE|ATTEMPT_ID|SCHEDULED_AT|ATTEMPT|TEST_FAULTS|FIRST_OPEN_FILES|SERVICE_.*|PORT(_.*)?)$/;
+  /^CARILLON_(API|CA_FILE|TOKEN|JOB_NAME|NODE|EXECUTION_ID|SCHEDULED_AT|ATTEMPT|TEST_FAULTS|FIRST_OPEN_FILES|SERVICE_.*|PORT(_.*)?)$/;
 
 /** Returns warnings about environment variables that are probably misspelt. */
 export function unknownVariables(host: ConfigHost): readonly Notice[] {

@@ -31,7 +31,7 @@ export function templateData(run: NotifiedAttempt, reportingNode: NodeName): Tem
   );
   const report =
     `Executed: ${run.job}\nReporting node: ${reportingNode}\nStart time: ${startTime}\nEnd time: ${finishedAt}\n` +
-    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nAttempt group: ${run.runStamp}\n${members.join('')}`;
+    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nExecution group: ${run.runStamp}\n${members.join('')}`;
   return {
     Report: report,
     JobName: run.job,

@@ -53,7 +53,7 @@ describe('work that was not done', needsBrowser, () => {
         .waitFor();
       await rowOf(page, 'report').getByText('Blocked by orders and prices', { exact: true }).waitFor();
       await rowOf(page, 'prices').getByRole('img', { name: 'Last 4 runs: 1 missed, 3 succeeded' }).waitFor();
-      await takePicture(page, 'notDone-jobs');
+      await takePicture(page, 'not-done-jobs');
       await page.getByRole('button', { name: 'State' }).click();
       await page.getByRole('menuitem', { name: 'Blocked 1' }).click();
       await rowOf(page, 'orders').waitFor({ state: 'detached' });
@@ -64,7 +64,7 @@ describe('work that was not done', needsBrowser, () => {
       await region(page, 'Status').getByRole('button', { name: 'Rerun…' }).waitFor();
       await page.getByRole('button', { name: '4 runs not done' }).click();
       expect(await barriersOf(page, 'blocked job')).toEqual([]);
-      await takePicture(page, 'notDone-job');
+      await takePicture(page, 'not-done-job');
 
       await region(page, 'Not done').getByRole('link', { name: /^Why/ }).last().click();
       await page.getByRole('heading', { name: /^Didn't run: orders failed/ }).waitFor();
@@ -74,7 +74,7 @@ describe('work that was not done', needsBrowser, () => {
       await dialog.getByRole('list', { name: 'Jobs to start' }).getByText('orders').waitFor();
       await dialog.getByRole('list', { name: 'Jobs that follow' }).getByText('report').waitFor();
       await dialog.getByRole('button', { name: 'Cancel' }).click();
-      await takePicture(page, 'notDone-why');
+      await takePicture(page, 'not-done-why');
 
       await page.goto('/ui/jobs/prices');
       await page
@@ -90,13 +90,13 @@ describe('work that was not done', needsBrowser, () => {
       await page.goto('/ui/jobs/report/chain');
       await page.getByText('orders failed. report did not run.').waitFor();
       await page.getByText('In all, 9 runs of this chain were not done.').waitFor();
-      await takePicture(page, 'notDone-chain');
+      await takePicture(page, 'not-done-chain');
 
       await page.goto('/ui/problems');
       await page.getByRole('heading', { name: '9 runs not done' }).waitFor();
       await page.getByRole('link', { name: 'error: the shop is down', exact: true }).click();
       await region(page, 'Status').getByText('8 runs were not done, including 4 blocked runs of later jobs.').waitFor();
-      await takePicture(page, 'notDone-problem');
+      await takePicture(page, 'not-done-problem');
       rmSync(broken);
       await page
         .locator('.problem-head')
@@ -104,7 +104,7 @@ describe('work that was not done', needsBrowser, () => {
         .click();
       await dialog.getByText('Start now5').waitFor();
       expect(await barriersOf(page, 'plan')).toEqual([]);
-      await takePicture(page, 'notDone-plan');
+      await takePicture(page, 'not-done-plan');
       expect(linesOf(reports)).toEqual([]);
       await dialog.getByRole('button', { name: /^Rerun/ }).click();
       await region(page, 'Status').getByTitle('Succeeded').waitFor();
@@ -145,7 +145,7 @@ describe('work that was not done', needsBrowser, () => {
       await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
       await region(page, 'Not done').getByText('order=3').waitFor();
       expect(await page.getByRole('main').locator('.succeeded').count()).toBe(0);
-      await takePicture(page, 'notDone-resolved');
+      await takePicture(page, 'not-done-resolved');
       const dialog = page.getByRole('dialog');
       await page.getByRole('button', { name: 'Rerun 5 runs' }).click();
       await dialog.getByText('All 5 runs').waitFor();

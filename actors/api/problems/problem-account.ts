@@ -197,7 +197,9 @@ function* readNotDone(sources: JobSources, problem: Problem, jobs: readonly Owne
   const unread = new UnreadPlans((totals) => {
     // The latest run decides whether a job with `latest_only` can be repeated.
     const latest = endsOfList(state, totals, 1)?.at(-1);
-    return latest && [...firstUndonePlans(state, totals.job, limits.entriesOfProblem), latest];
+    if (latest === undefined) return undefined;
+    const first = firstUndonePlans(state, totals.job, limits.entriesOfProblem);
+    return first.length < totals.runs ? [...first, latest] : first;
   });
   // As in the list of the problem, a job's many planned runs only belong to their own problem.
   const sample = includesPlans(problem) ? unread.sample : () => [];

@@ -11,7 +11,7 @@ const decided: ReadonlySet<string> = new Set(
     'type code id job name to start work note how before isCorrection isRetried isMoved hasSurplus parent',
     'stamp runStamp node epoch attempt cause scheduledAtMs dueAtMs reason waits for sinceMs stop outcome result',
     'kind fromMs toMs count status successCount errorCount failuresInRow disabled quarantine highWaterMs',
-    'openRuns runsWaiting attemptsKept attemptsRunning attemptsWaiting attemptsWaitingForNode notesKept',
+    'openRuns runsWaiting executionsKept executionsRunning executionsWaiting executionsWaitingForNode notesKept',
     'parentEnds recordedAhead effectiveFromMs scheduleRevision dependentJobs params',
     'total succeeded failed cancelled endedAtMs',
   ].flatMap((line) => line.split(' ')),
@@ -22,12 +22,19 @@ export const ENTRIES_PER_STATE = 5;
 
 const isReason = (value: object): value is Reason => 'code' in value && 'values' in value;
 
+/** Upgrading from 0.13: it has other names for these changes and counters, and the recordings contain them. */
+const asRecorded = (name: string): string =>
+  name.replace(
+    /^attempt(?=(?:Opened|Ended|Stopping|Waiting|Dropped|Detached)$|s(?:Kept|Running|Waiting))/,
+    'execution',
+  );
+
 function describe(value: unknown): string {
-  if (typeof value !== 'object' || value === null) return String(value);
+  if (typeof value !== 'object' || value === null) return asRecorded(String(value));
   if (Array.isArray(value)) return `[${value.map(describe).join(', ')}]`;
   if (isReason(value)) return [value.code, ...value.values].join(' ');
   const fields = Object.entries(value).flatMap(([name, field]) =>
-    decided.has(name) && field !== undefined ? `${name}=${describe(field)}` : [],
+    decided.has(asRecorded(name)) && field !== undefined ? `${asRecorded(name)}=${describe(field)}` : [],
   );
   return `{${fields.sort().join(' ')}}`;
 }

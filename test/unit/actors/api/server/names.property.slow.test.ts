@@ -125,7 +125,7 @@ describe.each(engines)('names and keys with %s', (engine, makeServer) => {
   });
 
   it('does not read an encoded slash as the end of a name', async () => {
-    expect((await fetch(`${api.url}/v1/jobs/kept%2Fattempts`, { method: 'DELETE' })).status).toBe(404);
+    expect((await fetch(`${api.url}/v1/jobs/kept%2Fexecutions`, { method: 'DELETE' })).status).toBe(404);
     expect(api.harness.state.executions('kept')).toHaveLength(1);
   });
 

@@ -111,7 +111,7 @@ describe('request targets', () => {
     create({ name: 'ñ' });
     expect(outcome('GET', '/v1/jobs/%C3%B1')[0]).toBe(200);
     expect(outcome('GET', '/%76%31/jobs')[0]).toBe(200);
-    expect(outcome('GET', '/v1/jobs/a%2Fattempts')[0]).toBe(404);
+    expect(outcome('GET', '/v1/jobs/a%2Fexecutions')[0]).toBe(404);
   });
 
   it('redirected requests keep their query and method', () => {

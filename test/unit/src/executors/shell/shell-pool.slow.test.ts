@@ -168,7 +168,7 @@ describe('pre-forked shells', needsProc, () => {
       return output
         .trim()
         .split('\n')
-        .map((line) => line.replace(/^(CARILLON_(?:ATTEMPT_ID|VALUES)=).*/, '$1'))
+        .map((line) => line.replace(/^(CARILLON_(?:EXECUTION_ID|VALUES)=).*/, '$1'))
         .sort();
     };
     const { homedir, username } = userInfo();
