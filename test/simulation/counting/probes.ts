@@ -227,7 +227,6 @@ export const changes: readonly Probe[] = [
   'GET /v1/schedule-pauses/<pause>/jobs',
   'GET /v1/schedule-pauses/<pause>/spread',
   'DELETE /v1/schedule-pauses/<pause>',
-  'POST /v1/job-batches {"groups":[[{"method":"DELETE","path":"/v1/jobs/unknown"}]]}',
   'POST /v1/jobs/work/rename {"name":"moved"}',
   'DELETE /v1/former-names/work',
   'POST /v1/jobs/moved/rename {"name":"work"}',
@@ -248,6 +247,7 @@ export const changes: readonly Probe[] = [
   'POST /v1/jobs/work/toggle',
   'POST /v1/not-repeated-runs/dismiss {"selector":{}}',
   'DELETE /v1/jobs/work/executions',
+  'POST /v1/job-batches {"groups":[[{"method":"DELETE","path":"/v1/jobs/unknown"}]]}',
 ];
 
 /** They follow the changes, in the cluster with many instances. `work` is disabled by then. */

@@ -208,6 +208,8 @@ class ProblemJudge {
       // A success for an earlier time ends nothing. The model checks which successes end a failure.
       if (result === 'succeeded' && this.#isOver(job, runStamp)) this.#troubled.delete(job);
       if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || !isEnabled(job)) return;
+      // Stops alert nobody, and whoever stops the retry of a planned run knows that it has failed.
+      if (change.planKey !== undefined && this.#wasStopped(job, runStamp)) return;
       // The error of a lost attempt is trouble even if it arrives late.
       if (!change.isCorrection || change.hasNewError) this.#troubled.add(job);
       if (!change.isCorrection && isStored(job))
@@ -262,6 +264,13 @@ class ProblemJudge {
     // A node that took no part in the run may still fail.
     const hasFailingNode = countingNodes(this.#reader.get('nodeTotals', job) ?? emptyTotals) > 0;
     return isLatest && isCaughtUp && !hasFailingNode && this.#reader.job(job)?.failure === null;
+  }
+
+  /** A planned run that has ended has a record of its own. */
+  #wasStopped(job: JobName, runStamp: Stamp): boolean {
+    return this.#reader
+      .list('runs')
+      .some((run) => run.job === job && run.runStamp === runStamp && run.stop === 'request');
   }
 
   #partsOf(job: JobName): readonly AffectedJob[] {

@@ -310,6 +310,9 @@ class RunJudge {
     if (runs.length === 0) return;
     // A repetition can take the place of the first result of its due time.
     const repeated = new Set(runs.filter((run) => run.isRepetition).map((run) => `${run.job} ${run.scheduledAtMs}`));
+    // So can a retry for which a late failure has opened the run again.
+    for (const { job, scheduledAtMs, result, reopened } of this.#reader.list('runs'))
+      if (reopened !== undefined && result === null) repeated.add(`${job} ${scheduledAtMs}`);
     const describe = (job: JobName, atMs: number, result: string | null | undefined): readonly string[] =>
       result == null ||
       ['missed', 'skipped'].includes(result) ||
