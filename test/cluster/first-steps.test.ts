@@ -154,6 +154,23 @@ describe('whoever ends the first steps on the command line can go on working, an
     }
   });
 
+  it('with a saved token of a cluster that has had the same address', { ...needsSocketOwners, timeout }, async () => {
+    const folder = new TemporaryFolder();
+    try {
+      await withNode({ flags }, async (node) => {
+        const saveLostToken = () => folder.write('.carillon/logins', JSON.stringify({ [`${node.url}/`]: 'lost' }));
+        saveLostToken();
+        await expectEnded(node, folder.path, ['tokens', 'create', 'ann', '--role', 'viewer']);
+
+        saveLostToken();
+        const refused = await run(node, folder.path, ['jobs', 'list']);
+        expect([refused.code, refused.error]).toEqual([3, expect.stringContaining('revoked')]);
+      });
+    } finally {
+      folder.remove();
+    }
+  });
+
   it('with a file that requires tokens, whose jobs are still saved', { ...needsSocketOwners, timeout }, async () => {
     const folder = new TemporaryFolder();
     folder.write(

@@ -3,6 +3,8 @@ import { setMaxListeners } from 'node:events';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { parse } from 'yaml';
@@ -44,7 +46,6 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon status JOB' lists the latest attempts"],
   ['run_not_found', "'carillon runs JOB' lists the runs"],
   ['route_not_found', 'check the name and --api'],
-  ['token_unknown', "if you have saved this token, first forget it with 'carillon logout'"],
   ['job_disabled', "use 'carillon jobs enable JOB'"],
   ['has_dependents', "'carillon jobs get JOB' names the dependent jobs"],
 ]);
@@ -590,11 +591,19 @@ export class ApiClient {
     const { 'carillon-error': error = '', 'set-cookie': cookie = '' } = answer.headers;
     const given = new RegExp(`^${SESSION_COOKIE}=(\\w+)`).exec(String(cookie))?.[1];
     if (given !== undefined && request.path !== 'v1/login') this.#keepAccess(given);
-    if (source !== 'data directory' || !/^(?:token_unknown|too_many_tries);/.test(String(error))) return answer;
-    // The directory belongs to another node on this machine. The server that was asked may need no token yet.
-    await readWhole(answer);
+    const isFound = source === 'data directory' || source === 'login';
+    if (!isFound || !/^(?:token_unknown|too_many_tries);/.test(String(error))) return answer;
+    // The token belongs to another node on this machine, or to a cluster that has had this address before. The server
+    // that was asked may need no token yet.
+    const refusal = { ...answer, body: Readable.from([await buffer(answer.body)]) };
+    const refused = this.#credential;
     this.#credential = null;
-    return await this.#request(request, signal);
+    const withoutToken = await this.#request(request, signal);
+    if (source !== 'login' || withoutToken.status !== 401) return withoutToken;
+    // The user must learn that the saved token is no longer valid.
+    await readWhole(withoutToken);
+    this.#credential = refused;
+    return refusal;
   }
 
   /** The server has sent its own token, because the request has ended the time in which this user needed none. */
