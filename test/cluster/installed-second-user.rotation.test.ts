@@ -149,7 +149,8 @@ describe('another user of the host can neither read nor start anything after an 
     const prefix = path.join(folder.path, 'global');
     await npmIn(folder)('.', 'install', '--global', `--prefix=${prefix}`, path.join(packages, archive));
     await promisify(execFile)('cp', ['--archive', `${prefix}/.`, host.pathOf('/usr/local')]);
-    await host.sh(`ln -sf /opt/node/bin/node /usr/local/bin; ${addService}`);
+    // The Node.js of the test may need files that only its owner can read.
+    await host.sh(`${unpackArchive}; ln -sf /usr/local/carillon/bin/node /usr/local/bin; ${addService}`);
     expect(await tryService()).toEqual([['tcp 8080']]);
   });
 
