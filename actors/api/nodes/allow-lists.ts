@@ -33,7 +33,7 @@ function checkPrefixes(prefixes: readonly string[]): readonly string[] {
 const setAllowList = route('PUT /v1/members/:node/allow', {
   id: 'setMemberAllowList',
   tag: 'members',
-  summary: 'Set which jobs a node accepts from others than admins.',
+  summary: 'Set which jobs a node accepts from operators.',
   access: 'admin',
   query: versionQuery,
   body: {

@@ -14,7 +14,7 @@ interface AllowOptions extends ApiOptions {
 export function addAllowCommand(nodes: Command, host: CliHost): void {
   addApiOptions(nodes.command('allow <nodes> [prefix...]'))
     .description(
-      'Set which jobs a node accepts from others than admins: those whose names begin with one of the prefixes. Separate several nodes with commas',
+      'Set which jobs a node accepts from operators: those whose names begin with one of the prefixes. Separate several nodes with commas',
     )
     .option('--all', 'Accept all jobs')
     .option('--none', 'Only accept the jobs of admins')
@@ -46,7 +46,7 @@ async function setLists(
       const about = `the node ${visible(node)}`;
       const answer = await client.ask({ method: 'PUT', path, body: JSON.stringify({ prefixes }), about });
       const result = objectIn(answer);
-      const text = visible(`${node} accepts ${textOf(result, 'accepts')} from others than admins`);
+      const text = visible(`${node} accepts ${textOf(result, 'accepts')} from operators`);
       host.output.out(`${json ? answer.text : text}\n`);
       const lost = listOf(result, 'lost_jobs');
       if (lost.length > 0)

@@ -5,7 +5,7 @@ import type { JobDefinition } from '../jobs/records.ts';
 import type { AllowList } from './records.ts';
 
 /*
- * What others than admins may run on a node. Both sides take the form of a tag, so that each selector applies the rule:
+ * What operators may run on a node. Both sides take the form of a tag, so that each selector applies the rule:
  * a node with a list has the tag `allowTag`, and a job that an operator has saved needs the tag `demandTag`.
  */
 
@@ -76,7 +76,7 @@ export function accepts(own: StringMap, demand: string): boolean {
   return own.server !== 'true' || kind === 'request';
 }
 
-/** Says what others than admins may run on a node, such as `only jobs that begin with data-`. */
+/** Says what operators may run on a node, such as `only jobs that begin with data-`. */
 export function describeAllowed(own: StringMap): string {
   const prefixes = prefixesIn(own);
   if (prefixes === null) return own.server === 'true' ? 'only HTTP and broker jobs without files' : 'all jobs';
@@ -85,7 +85,7 @@ export function describeAllowed(own: StringMap): string {
 }
 
 export const describeRefusal = (node: string, own: StringMap): string =>
-  `${node} accepts ${describeAllowed(own)} from others than admins`;
+  `${node} accepts ${describeAllowed(own)} from operators`;
 
 /** Returns the command with which these nodes also accept the jobs with a prefix. It keeps what their lists contain. */
 export function allowCommand(nodes: ReadonlyMap<string, StringMap>, prefix: string): string {

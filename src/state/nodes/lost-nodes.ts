@@ -76,5 +76,5 @@ export function describeLostNodes(lost: readonly StringMap[], prefix: string, no
   );
   const open = nodes.find((own) => !byName.has(own[nodeTag] ?? '') && accepts(own, demandOf('program', prefix)));
   const move = open === undefined ? 'add a host and select it' : `only select nodes such as ${open[nodeTag]}`;
-  return `from others than admins, ${lists.join(', and ')}. Either ${move} with tags, or let an admin run: ${allowCommand(byName, prefix)}`;
+  return `from operators, ${lists.join(', and ')}. Either ${move} with tags, or let an admin run: ${allowCommand(byName, prefix)}`;
 }

@@ -27,7 +27,7 @@ export const cordon = record({
 });
 export type Cordon = Static<typeof cordon>;
 
-/** The jobs of others than admins that a node accepts: those whose names begin with one of the prefixes. */
+/** The jobs of operators that a node accepts: those whose names begin with one of the prefixes. */
 export const allowList = record({ node: text<NodeName>(), prefixes: listOf(text()) });
 export type AllowList = Static<typeof allowList>;
 

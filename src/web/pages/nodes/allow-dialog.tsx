@@ -29,7 +29,7 @@ function prefixesOf(choice: string, typed: string): string[] | null {
   return choice === 'all' ? [''] : [...(typed.match(/[^\s,]+/g) ?? [])];
 }
 
-/** Sets what others than admins may run on a node. */
+/** Sets what operators may run on a node. */
 export function AllowDialog({ node, list, onSaved, onClose }: Props) {
   const id = useId();
   // The page may load a newer list while the dialog is open.
@@ -63,7 +63,7 @@ export function AllowDialog({ node, list, onSaved, onClose }: Props) {
       )}
       {plan !== undefined && (
         <p>
-          {node} will accept {plan.accepts} from others than admins.
+          {node} will accept {plan.accepts} from operators.
         </p>
       )}
       {plan !== undefined && plan.lost_jobs.length > 0 && (
