@@ -80,6 +80,10 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** `npm run campaign flips` has its own copy of the compiled modules. */
+const flippedDist = process.env.FLIPPED_DIST;
+const dist = flippedDist ?? path.join(import.meta.dirname, 'dist');
+
 /**
  * Loads the compiled modules in `dist` instead of the sources. Node.js runs them faster than Vitest, which transforms
  * each module, and looks up every access to an import. Only `npm test` sets this variable, because it compiles the
@@ -94,7 +98,7 @@ const compiledModules: Plugin = {
     const file = path.relative(import.meta.dirname, target).replaceAll(path.sep, '/');
     // The web interface is compiled into a few large files.
     if (!/^(?:src(?!\/web\/)|actors|bench)\/.*\.ts$/.test(file)) return null;
-    return path.join(import.meta.dirname, 'dist', file.replace(/ts$/, 'js'));
+    return path.join(dist, file.replace(/ts$/, 'js'));
   },
 };
 const isCompiled = process.env.TESTS_USE_DIST === '1';
@@ -109,7 +113,7 @@ export default defineConfig({
     }),
     // All projects, and later runs, share the transformed modules.
     experimental: { fsModuleCache: true, fsModuleCachePath: moduleCacheFolder(import.meta.dirname) },
-    setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts', 'test/runner/mark-processes.mjs'],
+    setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts', 'test/runner/mark-processes.mjs', ...(flippedDist === undefined ? [] : ['test/campaigns/flip-probe.mjs'])],
     testTimeout: 30_000,
     hookTimeout: 60_000,
     expect: { poll: { timeout: 20_000 } },

@@ -1,0 +1,17 @@
+// Writes what `npm run campaign flips` needs to know about each test file to the file in `FLIP_REPORT`.
+import { writeFileSync } from 'node:fs';
+
+export default class FlipReporter {
+  onTestRunEnd(modules) {
+    const files = modules.map((module) => {
+      const [failed] = module.children.allTests('failed');
+      return {
+        path: module.relativeModuleId,
+        durationMs: module.diagnostic().duration,
+        reached: module.meta().reached ?? [],
+        failure: failed?.fullName ?? module.errors()[0]?.message ?? null,
+      };
+    });
+    writeFileSync(process.env.FLIP_REPORT, JSON.stringify(files));
+  }
+}
