@@ -65,6 +65,12 @@ export const jobChangeSchema = named(
   }),
 );
 
+/**
+ * Changes from a backup are stored with negative numbers, which people would not expect, and the command line would take
+ * for flags. They get IDs between that of the creation, 0, and those of this cluster.
+ */
+export const idOfChange = (index: number): string => (index < 0 ? `0.${-index}` : String(index));
+
 export type Version = Omit<SubmittedJob, 'id'>;
 
 /**
@@ -218,7 +224,7 @@ export function changeJson(
   const isCompared = type === 'created' || (type === 'changed' && before !== null && after !== null);
   const settings = isCompared ? settingsJson(before, after, hide) : [];
   return {
-    id: String(id),
+    id: idOfChange(id),
     type,
     at: by && timeOf(by.atMs),
     who: by?.who ?? null,
@@ -282,7 +288,7 @@ type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
 /** Returns the change that is named in the path, or the latest one. If there is none, the request is refused. */
 function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }: ChangeInput['path']): ShownChange {
   const changes = findChanges(state, job);
-  const change = wanted === 'latest' ? changes[0] : changes.find(({ id }) => String(id) === wanted);
+  const change = wanted === 'latest' ? changes[0] : changes.find(({ id }) => idOfChange(id) === wanted);
   if (change !== undefined) return change;
   const { index: id, id: jobId, by, former } = findDeletion(state, job, Number(wanted)) ?? refuse('change_not_found');
   if (state.get('jobIds', job) === jobId) refuse('change_not_found', 'This deletion was already undone.');
@@ -444,5 +450,5 @@ export function changeHeader(
   name: JobName,
 ): readonly Header[] {
   const latest = state.job(name) === undefined ? state.deletedJob(name) : state.jobChanges(name)[0];
-  return latest === undefined || latest.by.who !== caller?.name ? [] : [['Carillon-Change', String(latest.index)]];
+  return latest === undefined || latest.by.who !== caller?.name ? [] : [['Carillon-Change', idOfChange(latest.index)]];
 }

@@ -6,7 +6,7 @@ import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { changedKeys, RequestChanges, type ShownChange } from './job-changes.ts';
+import { changedKeys, idOfChange, RequestChanges, type ShownChange } from './job-changes.ts';
 
 const limits = {
   /**
@@ -61,7 +61,7 @@ function changeJson(job: JobName, change: ShownChange, { atMs, who }: AuditRecor
   if (type === 'not_kept') return null;
   return {
     job,
-    id: String(id),
+    id: idOfChange(id),
     at: timeOf(atMs),
     who,
     type,

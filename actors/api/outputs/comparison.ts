@@ -13,7 +13,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { AttemptRecord } from '../../../src/state/runs/records.ts';
-import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
+import { changedSettings, changesOf, idOfChange, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
 import { recentAttempts } from '../runs/attempt-json.ts';
 import { recentAttempt } from '../runs/attempt-schemas.ts';
 import { startOf } from '../runs/attempt-texts.ts';
@@ -89,7 +89,7 @@ function between(changes: readonly ShownChange[], a: AttemptRecord, b: AttemptRe
   const [from = 0, to = 0] = [startOf(a), startOf(b)].sort((one, two) => one - two);
   return changes.flatMap(({ id, by, type }) =>
     type === 'changed' && by !== null && by.atMs > from && by.atMs <= to
-      ? { id: String(id), who: by.who, at: timeOf(by.atMs) }
+      ? { id: idOfChange(id), who: by.who, at: timeOf(by.atMs) }
       : [],
   );
 }

@@ -81,6 +81,7 @@ it("a job's changes are restored, stay in order with later ones, and can be undo
   save(api, 'dee');
   const changes = get<{ id: string; who: string; type: string }[]>(api, '/v1/jobs/a/changes');
   expect(changes.filter(({ type }) => type === 'changed').map(({ who }) => who)).toEqual(['dee', 'cy', 'bob']);
+  expect(changes.slice(1).map(({ id }) => id)).toEqual(['0.2', '0.1', '0']);
   expect(api.send('POST', `/v1/jobs/a/changes/${changes[2]?.id}/restore`).status).toBe(200);
   expect(api.state.reader.job(jobName('a'))?.owner).toBe('bob');
 });
