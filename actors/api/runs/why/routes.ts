@@ -35,6 +35,7 @@ import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { troubleOf } from '../../jobs/nodes/node-groups.ts';
 import { type NodeSources, readJobNodes } from '../../jobs/nodes/read-nodes.ts';
+import { titleOfRemoval } from '../../problems/problem-views.ts';
 import { notDoneJson, notDoneSchema } from '../../reruns/not-done.ts';
 import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
@@ -319,12 +320,16 @@ function findNextAfterPause(
 }
 
 /** Returns the problem of a run that has failed or was missed. Undefined if none is stored. */
-function* problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, atMs, times }: Situation) {
+function* problemOf(
+  { state, cluster }: Pick<Services, 'state' | 'cluster'>,
+  job: JobName,
+  { outcome, atMs, times }: Situation,
+) {
   const isMissed = outcome?.kind === 'missed';
   if (!isMissed && !isFailedResult(outcome?.kind ?? null)) return undefined;
   const problem = yield* findProblemOfRun(state, { job, status: isMissed ? 'missed' : 'failed', lastMs: atMs });
   if (problem === undefined) return undefined;
-  const title = titleOfProblem(problem, new LocalTimes(times.zone, atMs, 'minute'));
+  const title = titleOfRemoval(cluster, problem) ?? titleOfProblem(problem, new LocalTimes(times.zone, atMs, 'minute'));
   const isOutage = outcome?.reason?.code === 'not_in_time' && kindOf(problem.cause) === 'outage';
   return { id: problem.id, title, outage: isOutage ? title.charAt(0).toLowerCase() + title.slice(1) : undefined };
 }

@@ -1,5 +1,6 @@
 import type { NodeName } from '../../../../src/common/units.ts';
 import { hostOf } from '../../../../src/state/runs/calls/hosts.ts';
+import { awaitsNode } from '../../../../src/state/runs/launch/launch-rules.ts';
 import type { LateStartCause, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import { findPlannedWait } from '../../../../src/state/runs/timing/held-work.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
@@ -28,6 +29,12 @@ function describeAwaitedNodes({ waiting, offline }: Situation): string | null {
   );
   if (awaited.size === 0) return null;
   return `waiting for ${listNodes([...awaited])}, which ${awaited.size === 1 ? 'is' : 'are'} offline`;
+}
+
+/** A queued run has no node for its first milliseconds, even if one is idle. */
+function describeUnplaced({ waiting, nowMs }: Situation): string {
+  const isNew = waiting.every((work) => work.reason === 'start' && !work.isHeld && !awaitsNode(work, nowMs));
+  return isNew ? 'the leader is checking whether it can start' : 'waiting for a node';
 }
 
 /** Names the setting that limits the number of concurrent attempts of the job. */
@@ -87,7 +94,7 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   },
   nodes: {
     kind: 'nodes',
-    present: (situation) => describeAwaitedNodes(situation) ?? situation.nodeProblem ?? 'waiting for a node',
+    present: (situation) => describeAwaitedNodes(situation) ?? situation.nodeProblem ?? describeUnplaced(situation),
     past: () => 'no node could run it earlier',
   },
   launch: {
