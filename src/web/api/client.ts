@@ -1,4 +1,5 @@
 import type { Operations } from '../../../dist/api-types.d.ts';
+import { noteOwnChange } from './own-changes.ts';
 
 /**
  * The URL of the web UI, which ends in `/ui/`. The server writes it into the page, so it includes a proxy's path
@@ -118,6 +119,7 @@ export async function send<Name extends Operation>(operation: Name, asked: Asked
   });
   if (response.status === 401 && operation !== 'POST /v1/login') tokenMissing.dispatchEvent(new Event('missing'));
   if (!response.ok) throw await errorOf(response);
+  if (!isRead(operation)) noteOwnChange();
   return response;
 }
 

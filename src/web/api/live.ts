@@ -4,6 +4,7 @@ import type { Operations } from '../../../dist/api-types.d.ts';
 import { instanceName } from '../../state/jobs/instances/names.ts';
 import { type Answer, type ApiError, addressOf, askAgain, request } from './client.ts';
 import { type Connection, type EventBatch, EventStream, type ServerEvent } from './event-stream.ts';
+import { watchOwnChanges } from './own-changes.ts';
 import { Renewal } from './renewal.ts';
 
 export type { ServerEvent } from './event-stream.ts';
@@ -49,6 +50,7 @@ export function useRenewal(queries: QueryFilters): Renewal {
   latest.current = queries;
   const [renewal] = useState(() => new Renewal(client, () => latest.current));
   useEffect(() => () => renewal.stop(), [renewal]);
+  useEffect(() => watchOwnChanges(() => renewal.hurry()), [renewal]);
   return renewal;
 }
 

@@ -1,4 +1,5 @@
 import type { QueryClient, QueryFilters } from '@tanstack/react-query';
+import { restAfterOwnChange } from './own-changes.ts';
 
 /**
  * Loads queries again when their data has changed. It never cancels a running request. Otherwise, the displayed data
@@ -11,6 +12,8 @@ export class Renewal {
   /** Whether the data has changed while it was being loaded, so that the response may be outdated. */
   #isOutdated = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
+  /** The usual pause, while the timer waits for its end. */
+  #awaitedRestMs: number | null = null;
 
   constructor(client: QueryClient, queries: () => QueryFilters) {
     this.#client = client;
@@ -29,16 +32,30 @@ export class Renewal {
   renewSoon(restMs: number): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#timer = setTimeout(() => void this.#renew(restMs), Math.max(0, this.#loadedMs() + restMs - Date.now()));
+    this.#wait(restMs);
+  }
+
+  /** Call this after an action of the user, because its events may have arrived before its response. */
+  hurry(): void {
+    if (this.#awaitedRestMs !== null) this.#wait(this.#awaitedRestMs);
   }
 
   stop(): void {
     clearTimeout(this.#timer);
+    this.#awaitedRestMs = null;
     this.#isBusy = false;
     this.#isOutdated = false;
   }
 
+  #wait(restMs: number): void {
+    clearTimeout(this.#timer);
+    this.#awaitedRestMs = restMs;
+    const dueMs = this.#loadedMs() + restAfterOwnChange(restMs);
+    this.#timer = setTimeout(() => void this.#renew(restMs), Math.max(0, dueMs - Date.now()));
+  }
+
   async #renew(restMs: number): Promise<void> {
+    this.#awaitedRestMs = null;
     // If no request is running, one is sent now. Its response will contain all changes so far.
     if (!this.#isLoading()) this.#isOutdated = false;
     await this.#client.invalidateQueries(this.#queries(), { cancelRefetch: false });

@@ -1,5 +1,6 @@
 import { QueryClient, QueryObserver } from '@tanstack/react-query';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { noteOwnChange } from '../../../../src/web/api/own-changes.ts';
 import { Renewal } from '../../../../src/web/api/renewal.ts';
 
 const restMs = 1_000;
@@ -73,5 +74,26 @@ describe('displayed data that changes on the server', () => {
     renewal.stop();
     await vi.advanceTimersByTimeAsync(10_000);
     expect(requests).toBe(2);
+  });
+
+  it("the effects of the user's own action are shown without the usual pause, which returns afterwards", async () => {
+    const changeSlowly = (): void => {
+      changes += 1;
+      renewal.dataChanged(10_000);
+    };
+    // The event arrives before the response to the action.
+    changeSlowly();
+    noteOwnChange();
+    renewal.hurry();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(shown()).toBe(1);
+    changeSlowly();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(shown()).toBe(2);
+
+    await vi.advanceTimersByTimeAsync(4_000);
+    changeSlowly();
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(shown()).toBe(2);
   });
 });
