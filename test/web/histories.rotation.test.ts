@@ -101,28 +101,42 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
   it('only offer actions that the server accepts, and that start the announced runs', async () => {
     const { page, complaints } = await site.open(browser);
     let cluster = await playHistory(seed);
-    const paths = await pagesOf(cluster);
     const faults: string[] = [];
     let presses = 0;
-    for (const path of paths) {
-      const pressed = new Set<string>();
+    // Each page must find its jobs as the history has left them. Playing it takes long, so pages about other jobs share it.
+    for (let paths = await pagesOf(cluster); paths.length > 0; ) {
+      const changed = new Set<string>();
+      const later: string[] = [];
       site.show(cluster);
-      for (;;) {
-        await open(page, path);
-        const buttons = await offeredButtons(page);
-        // The widest actions leave nothing for the others, so they come last.
-        const next = buttons.findLast(({ name }) => !pressed.has(name));
-        if (next === undefined) break;
-        pressed.add(next.name);
-        faults.push(...(await press(page, cluster, next.button)).map((fault) => `${path}, ${next.name}: ${fault}`));
+      for (const path of paths) {
+        const subject = subjectOf(path);
+        const isChanged = subject === ALL_JOBS ? changed.size > 0 : changed.has(subject) || changed.has(ALL_JOBS);
+        if (isChanged) later.push(path);
+        const pressed = isChanged ? 0 : await pressEach(page, cluster, path, faults);
+        if (pressed > 0) changed.add(subject);
+        presses += pressed;
       }
-      presses += pressed.size;
-      if (pressed.size > 0 && path !== paths.at(-1)) cluster = await playHistory(seed);
+      paths = later;
+      if (paths.length > 0) cluster = await playHistory(seed);
     }
     expect([...faults, ...complaints]).toEqual([]);
     expect(presses).toBeGreaterThan(30);
     await page.close();
   }, 900_000);
+
+  /** Presses each button that the page offers, adds to `faults`, and returns the number of buttons. */
+  async function pressEach(page: Page, cluster: Cluster, path: string, faults: string[]): Promise<number> {
+    const pressed = new Set<string>();
+    for (;;) {
+      await open(page, path);
+      const buttons = await offeredButtons(page);
+      // The widest actions leave nothing for the others, so they come last.
+      const next = buttons.findLast(({ name }) => !pressed.has(name));
+      if (next === undefined) return pressed.size;
+      pressed.add(next.name);
+      faults.push(...(await press(page, cluster, next.button)).map((fault) => `${path}, ${next.name}: ${fault}`));
+    }
+  }
 
   /** Presses a button, confirms its dialog, and returns what is wrong about the result. */
   async function press(page: Page, cluster: Cluster, button: Locator): Promise<readonly string[]> {
@@ -146,6 +160,14 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
     return [...refused.map(({ line, text }) => `${line} was refused: ${text}`), ...judgeStarts(label, question, begun)];
   }
 });
+
+const ALL_JOBS = '*';
+
+/** Returns the first job of the chain that a page is about. */
+function subjectOf(path: string): string {
+  const job = /^jobs\/([\w-]+)/.exec(path)?.[1] ?? ALL_JOBS;
+  return job === 'invoice' ? 'export' : job;
+}
 
 async function offeredButtons(page: Page) {
   const buttons = await page.getByRole('button', { name: actionNames, disabled: false }).all();
