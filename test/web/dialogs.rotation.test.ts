@@ -170,15 +170,21 @@ describe('dialogs and forms', needsBrowser, () => {
     await page.getByLabel('Days, one per line').fill('2027-12-24 - 2027-12-31 Closed');
     await click('Save');
     await inDialog('write each day in a line of its own');
+    await page.getByLabel('Days, one per line').fill('2027-12-25 2027-12-26 2027-12-27');
+    await click('Save');
+    await inDialog(/2027-12-25 is followed by another date|contains two dates/);
+    expect(await ask('GET', '/v1/calendars')).toEqual([]);
   });
 
-  it('name the jobs of a channel that is deleted', async () => {
+  it('name the jobs and summaries of a channel that is deleted', async () => {
     await ask('PUT', '/v1/webhooks/chat', { url: 'http://chat.invalid/hook' });
     await site.go(page, 'settings#alerts');
     await click('More for chat');
     await apply({ ...manual, name: 'talks', notify: { to: ['webhook:chat'] } });
+    await ask('PUT', '/v1/summaries/morning', { at: '07:00', to: ['webhook:chat'] });
     await page.getByRole('menuitem', { name: 'Delete…' }).click();
     await inDialog('talks');
+    await inDialog('morning');
   });
 
   it('keep the result of a rerun that fails again', async () => {
@@ -206,6 +212,36 @@ describe('dialogs and forms', needsBrowser, () => {
     await inDialog('Europe/Berlin');
     expect(await page.getByRole('dialog').textContent()).toMatch(/\D0?2:00/);
     await takePicture(page, 'backfill-zone');
+  });
+
+  it("show a due time as the server has written it, even if the browser's rules for its zone differ", async () => {
+    const preview = /\/v1\/schedule\/preview/;
+    await page.route(preview, async (route) => {
+      const response = await route.fetch();
+      const body = (await response.text()).replaceAll(/T02:00:00\+0[12]:00/g, 'T02:00:00+05:00');
+      await route.fulfill({ response, body });
+    });
+    await site.go(page, 'jobs/berlin/edit');
+    const first = page.locator('.due li[title*="+05:00"]').first();
+    expect(await first.locator('span').nth(1).textContent()).toBe('02:00');
+    await page.unroute(preview);
+  });
+
+  it('compare the parameters of two versions in lines, not as JSON', async () => {
+    const starts = await site.use(async (cluster) => {
+      for (const fails of [false, true]) {
+        cluster.script = () => ({ fails });
+        await cluster.apply({ ...manual, name: 'compared', params: { table: fails ? 'users' : 'orders' } });
+        await cluster.must('run compared --detach --yes');
+        await cluster.runFor(2_000);
+      }
+      return cluster.starts;
+    });
+    await site.go(page, `jobs/compared/runs/${starts.at(-1)?.id}/compare`);
+    await page.getByText('changed between these runs').waitFor();
+    const text = await page.getByRole('main').textContent();
+    expect(text).toContain('users');
+    expect(text).not.toMatch(/[{[]"/);
   });
 
   it('cut off neither a local time, a reason beside parameters nor a label of Schedule', async () => {

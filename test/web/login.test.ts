@@ -234,6 +234,18 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.close();
   });
 
+  it("shows a token's whole prefix", async () => {
+    const { page } = await openPage(browser, node.url);
+    await tokenFor('long', 'viewer', 'accounting-exports-europe-');
+    const token = await tokenFor('second-admin', 'admin');
+    expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
+    await page.goto('/ui/settings#tokens');
+    const cell = page.getByRole('cell', { name: 'accounting-exports-europe-' });
+    const hiddenPixels = (td: object) => Reflect.get(td, 'scrollWidth') - Reflect.get(td, 'clientWidth');
+    expect(await cell.evaluate(hiddenPixels)).toBeLessThanOrEqual(0);
+    await page.close();
+  });
+
   it('offers no actions that the role does not permit', async () => {
     const { page, complaints } = await openPage(browser, node.url);
     const token = await tokenFor('vera', 'viewer');

@@ -1,5 +1,6 @@
 /* What a caller can do with a job, a run, a planned run or a node. Pages offer exactly these actions. */
 
+import { listOf, oneOf, optional } from '../../../src/encoding/json-schema.ts';
 import { hasDueTimes } from '../../../src/schedule/kinds.ts';
 import type { Role } from '../../../src/state/access/records.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
@@ -9,6 +10,7 @@ import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { findOutdatedReason, mayBeChosen } from '../../../src/state/runs/not-done/latest-only.ts';
 import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
+import type { PlanState } from '../../../src/state/runs/planned/plan-state.ts';
 import type { Run } from '../../../src/state/runs/records.ts';
 import { isRunningAgain } from '../../../src/state/runs/results/run-results.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -49,6 +51,13 @@ export function offered<Name extends Action>(
   const names = Object.keys(applies).filter((name): name is Name => name in roles);
   return names.filter((name) => applies[name] && hasRoleFor(caller, roleFor(name, job), job));
 }
+
+/** The schema of the only action of a row in a list. Most rows have none, so an empty list is omitted. */
+export const rowActions = <const Name extends string>(name: Name, description: string) =>
+  optional({ ...listOf(oneOf([name])), description });
+
+export const omitIfEmpty = <Name>(actions: readonly Name[]): readonly Name[] | undefined =>
+  actions.length === 0 ? undefined : actions;
 
 export const jobActions = [
   'run',
@@ -130,6 +139,9 @@ export function actionsOfRun(
 }
 
 export const planActions = ['retry', 'rerun', 'dismiss', 'cancel', 'stop'] as const;
+
+export const isCancellable = (phase: PlanState): boolean =>
+  phase === 'planned' || phase === 'queued' || phase === 'retrying';
 
 export const nodeActions = [
   'cordon',

@@ -30,7 +30,7 @@ import {
   type Version,
 } from '../jobs/job-changes.ts';
 import { firstStepOf, rerunSummary, stepsOf, summaryJson } from '../reruns/rerun-json.ts';
-import { visibleTo } from '../reruns/reruns.ts';
+import { actionsOfRerun, visibleTo } from '../reruns/reruns.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
@@ -243,17 +243,14 @@ function bulkEntry(
   change: BulkChange,
   all: readonly BulkChange[],
 ): readonly Entry[] {
-  const { id, action, by, names, edit, isComplete, changed } = change;
+  const { id, action, by, names, edit } = change;
   const words = textOf({ action: bulkActions[action].audit, about: describeBulkChange(change) });
   const from = isAdmin ? by.from : undefined;
   if (!matches([by.who, from, words, ...names, ...(edit?.keys ?? [])].join(' '), id)) return [];
   const undone = all.some(({ undoes }) => undoes === id) || undefined;
-  const isOpen = isComplete && changed > 0 && !undone;
-  const undoable =
-    isOpen && bulkActions[action].undo !== null && change.undoes === '' && isAccessible(caller, change, 'operator');
-  return [
-    { atMs: by.atMs, who: nameOf(by.who), from, text: words, bulk_change: bulkChangeJson(change), undoable, undone },
-  ];
+  const shown = bulkChangeJson(caller, change, all);
+  const undoable = shown.actions !== undefined;
+  return [{ atMs: by.atMs, who: nameOf(by.who), from, text: words, bulk_change: shown, undoable, undone }];
 }
 
 type RerunJson = ValueOf<typeof rerunSummary>;
@@ -277,7 +274,8 @@ function* rerunEntries(
   for (const stored of state.list('reruns').toReversed()) {
     const visible = visibleTo(caller, question, stored);
     if (visible === null) continue;
-    const rerun = summaryJson(question, visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored));
+    const summary = summaryJson(question, visible.rerun, visible.steps?.[0] ?? firstStepOf(state, stored));
+    const rerun = { ...summary, actions: actionsOfRerun(caller, question, stored) };
     const jobs = (): readonly string[] => (visible.steps ?? stepsOf(state, stored)).map(({ planned }) => planned.job);
     const words = `rerun ${stored.who} ${titleOf(rerun)}`;
     if (isWanted(rerun, jobs) && (matches(words) || matches(`${words} ${jobs().join(' ')}`)))

@@ -28,6 +28,7 @@ import { everyJob, givenSelector, type JobSelector, selectorSchema } from '../..
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { rowActions } from '../access/actions.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { rankOf } from '../nodes/lost-nodes.ts';
 import { countHeldRuns, countPlannedRuns } from '../pauses/paused-jobs.ts';
@@ -82,6 +83,7 @@ export const changeSchema = objectOf({
   refused: { ...count, description: 'Number of jobs that could not be changed.' },
   refusal: { ...nullable(text), description: 'Reason for the first job that could not be changed.' },
   undoes: { ...nullable(text), description: 'ID of the earlier bulk change that this one undoes.' },
+  actions: rowActions('undo', 'Set if the caller can undo the change.'),
   planned_runs: optional({
     ...count,
     description: 'Only in the response to `disable`: the number of planned runs of the jobs. Omitted if it is 0.',
@@ -104,7 +106,12 @@ const changeRunning = describeError(
   'The bulk change is still in progress: wait until it is complete.',
 );
 
-export function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
+/** `all`: the stored bulk changes, one of which may have undone this one. */
+export function changeJson(
+  caller: Caller | null,
+  change: BulkChange,
+  all: readonly BulkChange[],
+): ValueOf<typeof changeSchema> {
   const { id, action, selector, names, named, undoes, by, isComplete, changed, refused, refusal } = change;
   return {
     id,
@@ -120,7 +127,13 @@ export function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
     refused,
     refusal: refusal === '' ? null : refusal,
     undoes: undoes === '' ? null : undoes,
+    actions: isUndoable(change, all) && isAccessible(caller, change, 'operator') ? ['undo'] : undefined,
   };
+}
+
+function isUndoable({ id, action, isComplete, changed, undoes }: BulkChange, all: readonly BulkChange[]): boolean {
+  const isUndone = all.some((other) => other.undoes === id);
+  return isComplete && changed > 0 && undoes === '' && !isUndone && bulkActions[action].undo !== null;
 }
 
 /** Whether the caller has this role for all jobs that the bulk change affects. */
@@ -132,12 +145,13 @@ const listBulkChanges = route('GET /v1/bulk-changes', {
   summary: 'List the latest bulk changes.',
   access: 'viewer of their jobs',
   answers: { 200: ['The bulk changes, latest first.', listOf(changeSchema)] },
-  handle: ({ caller }, { state }: Pick<Services, 'state'>) =>
-    state
-      .list('bulkChanges')
+  handle({ caller }, { state }: Pick<Services, 'state'>) {
+    const all = state.list('bulkChanges');
+    return all
       .filter((change) => isAccessible(caller, change, 'viewer'))
       .toSorted((a, b) => b.by.atMs - a.by.atMs)
-      .map(changeJson),
+      .map((change) => changeJson(caller, change, all));
+  },
 });
 
 const selected = {
@@ -293,7 +307,7 @@ function begin(
   const change: BulkChange = { id, ...requested, by, ...progress };
   const start = (planned = 0, waiting = 0): Reply<ValueOf<typeof changeSchema>> =>
     propose(writes, { type: 'beginBulkChange', change }, () => ({
-      ...changeJson(change),
+      ...changeJson(caller, change, []),
       planned_runs: planned || undefined,
       waiting_runs: waiting || undefined,
     }));

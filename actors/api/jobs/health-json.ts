@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { compareInstants, wallMs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { belongsToJob } from '../../../src/state/jobs/instances/names.ts';
 import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
@@ -10,6 +11,7 @@ import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
+import { openRunsInSlices } from '../../../src/state/runs/storage/active-runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { periodOf } from '../../../src/state/runs/timing/period.ts';
 import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
@@ -17,7 +19,7 @@ import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.t
 import { actionsOfJob } from '../access/actions.ts';
 import type { Caller } from '../access/authentication.ts';
 import { pauseTestFor } from '../reruns/passed-pauses.ts';
-import { isAllUnderWay } from '../reruns/under-way.ts';
+import { WorkUnderWay } from '../reruns/under-way.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 import { blockedInstances } from './nodes/read-nodes.ts';
@@ -58,8 +60,19 @@ export function healthJson(
     ...instances,
     first_due: firstDueOf(rules, job),
     held_until: heldUntilOf(services, job),
-    actions: actionsOfJob(caller, job).filter((action) => action !== 'rerun' || !isAllUnderWay(state, job)),
+    actions: actionsOfJob(caller, job).filter((action) => hasWorkFor(state, job, action)),
   };
+}
+
+function hasWorkFor(state: Services['state'], job: JobRecord, action: string): boolean {
+  if (action === 'rerun') return !new WorkUnderWay(state).hasAllOf(job);
+  if (action !== 'stop' || job.openRuns > 0) return true;
+  return job.perNode === true && hasOpenInstance(state, job.name);
+}
+
+function hasOpenInstance(state: Services['state'], name: JobName): boolean {
+  for (const runs of openRunsInSlices(state)) if (runs?.some(({ job }) => belongsToJob(job, name))) return true;
+  return false;
 }
 
 /** With `per_node`, the status of the job only changes when a failing node counts, and only instances are blocked. */

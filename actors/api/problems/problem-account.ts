@@ -33,6 +33,7 @@ import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { storedEnd } from '../outputs/open-outputs.ts';
 import { endsOfList, JobTally, notDoneJson } from '../reruns/not-done.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
+import { WorkUnderWay } from '../reruns/under-way.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -291,6 +292,7 @@ function* readAccount(
   const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, situation.caller, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
+  const underWay = new WorkUnderWay(state);
   return {
     ...head,
     title: titleOfRemoval(situation.cluster, problem) ?? head.title,
@@ -300,7 +302,7 @@ function* readAccount(
     cause,
     solution: solve(situation, { cause: cause ?? undefined, affected: open, work, blockedRuns: 0 }),
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
-    not_repeated: { ...counts, runs: notDone.map((run) => notDoneJson(sources, situation.caller, run)) },
+    not_repeated: { ...counts, runs: notDone.map((run) => notDoneJson(sources, situation.caller, run, underWay)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),
     node_errors: nodeErrors.length === 0 ? undefined : nodeErrors,
     jobs: shown,

@@ -8,7 +8,7 @@ import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import { actionsOfJob, isRepeatable, offered } from '../access/actions.ts';
 import { type Caller, mayUse } from '../access/authentication.ts';
 import { liveTagsOf } from '../nodes/member-views.ts';
-import { isAllUnderWay } from '../reruns/under-way.ts';
+import { WorkUnderWay } from '../reruns/under-way.ts';
 import { timeOf } from '../server/answers.ts';
 import { countRuns, type UndoneJob } from './attention/undone-job.ts';
 import { problemListLimits } from './limits.ts';
@@ -83,11 +83,12 @@ function mayRerunAny(
   { state, caller }: Pick<CallerSituation, 'state' | 'caller'>,
   work: readonly UndoneJob[],
 ): boolean {
+  const underWay = new WorkUnderWay(state);
   return work.some(({ job: name, repeatable, oldest }) => {
     if (!hasRole(caller, name, 'rerun')) return false;
     if (repeatable === 0 && oldest.state !== 'blocked') return false;
     const job = state.job(oldest.job);
-    if (job === undefined || (job.name === name && isAllUnderWay(state, job))) return false;
+    if (job === undefined || (job.name === name && underWay.hasAllOf(job))) return false;
     // A run that is only blocked is repaired by repeating its parents.
     return repeatable > 0 || isRepeatable(job, oldest);
   });

@@ -40,6 +40,7 @@ import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { offered, omitIfEmpty, rowActions } from '../access/actions.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
 import { openingTimeOf } from '../schedules/opening-time.ts';
@@ -119,6 +120,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
                 description: "Set if none runs, because they wait for the job's `hours`.",
               }),
               stopping: { ...flag, description: 'True if the backfill was cancelled, and its active runs continue.' },
+              actions: rowActions('cancel', 'Set if the caller can cancel the runs that have not started.'),
             }),
           ),
         }),
@@ -126,7 +128,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     ],
   },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query }, services: Reads & Pick<Services, 'after'>) {
+  handle({ path, query, caller }, services: Reads & Pick<Services, 'after'>) {
     const job = findJobOrInstance(services, path.job);
     const range = rangeIn(query, services, job);
     if (job.perNode === true) return replyInSlices(services, readInstanceTimes(services, job.name, range));
@@ -144,6 +146,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
         cancelled: backfill.cancelled,
         waits_until: job.attemptsRunning === 0 ? opensAt : undefined,
         stopping: backfill.isStopping,
+        actions: omitIfEmpty(offered(caller, job.name, { cancel: backfill.left.length > 0 })),
       },
     };
   },

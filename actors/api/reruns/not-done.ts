@@ -52,7 +52,7 @@ import type { Services } from '../server/services.ts';
 import { BlockedRows } from './blocked-rows.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
-import { isUnderWay } from './under-way.ts';
+import { WorkUnderWay } from './under-way.ts';
 
 /** Which of the runs that weren't repeated a client wants. `prefixes`: those of the jobs that it may see. */
 interface Selection {
@@ -279,10 +279,12 @@ export const notDoneSchema = named(
   }),
 );
 
+/** The rows of a list share `underWay`, so that the open runs of a job are only read once. */
 export function notDoneJson(
   sources: DateSources,
   caller: Caller | null,
   run: NotDoneRun,
+  underWay = new WorkUnderWay(sources.state),
 ): ValueOf<typeof notDoneSchema> {
   const job = sources.state.job(run.job);
   return {
@@ -307,9 +309,7 @@ export function notDoneJson(
     actions:
       job === undefined
         ? []
-        : actionsOfListed(caller, job, run).filter(
-            (action) => action !== 'rerun' || !isUnderWay(sources.state, job, [run]),
-          ),
+        : actionsOfListed(caller, job, run).filter((action) => action !== 'rerun' || !underWay.has(job, run)),
   };
 }
 
@@ -433,8 +433,9 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
       }
       if (tally !== undefined) addJob(tally);
       const folded = blockedRows && (yield* blockedRows.fold(state, runsOfJob, (run) => list([run])));
+      const underWay = new WorkUnderWay(state);
       const runs = yield* mapInSlices(cut(), RUNS_PER_SLICE, (run) => ({
-        ...notDoneJson(services, caller, run),
+        ...notDoneJson(services, caller, run, underWay),
         job_runs: runsOfJob.get(run.job),
         ...(blockedRows && foldedRowJson(services, run, blockedRows.blockedBy(run.job))),
       }));

@@ -40,6 +40,7 @@ import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
 import { awaitsItsTime, findPlannedWait } from '../../../src/state/runs/timing/held-work.ts';
+import { rowActions } from '../access/actions.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { explainedJson, listedMarksJson, perhapsExplained } from '../runs/launch-schemas.ts';
@@ -193,6 +194,7 @@ const progress = {
     description:
       'Roughly how long the rerun still takes at its rate so far. Omitted before the first step has ended, and with `waits_until`.',
   }),
+  actions: rowActions('stop', 'Only for a single rerun and in the activity, if the caller can stop it.'),
 };
 
 const steps = listOf(

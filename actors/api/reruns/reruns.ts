@@ -11,7 +11,7 @@ import {
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -226,7 +226,7 @@ const startRerun = route('POST /v1/reruns', {
         // has started.
         const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
         if (known !== undefined && mayAccessAll(caller, services, known))
-          return shownRerun(services, { rerun: known }, query.steps);
+          return shownRerun(services, caller, { rerun: known }, query.steps);
         if (plan !== shown) refuse('plan_changed');
         if (steps.length === 0) {
           const [left] = leftOut;
@@ -251,7 +251,7 @@ const startRerun = route('POST /v1/reruns', {
           // plan is the new one.
           const started =
             rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
-          return shownRerun(services, { rerun: started }, query.steps, { leftOut, status: 201 });
+          return shownRerun(services, caller, { rerun: started }, query.steps, { leftOut, status: 201 });
         });
       },
     );
@@ -387,11 +387,12 @@ const getRerun = route('GET /v1/reruns/:rerun', {
   answers: { 200: ['The rerun.', rerunSchema] },
   errors: ['query_invalid', 'rerun_not_found'],
   handle: ({ path, query, caller }, services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after'>) =>
-    shownRerun(services, findRerun(caller, services, path.rerun), query.steps),
+    shownRerun(services, caller, findRerun(caller, services, path.rerun), query.steps),
 });
 
 function shownRerun(
   services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after'>,
+  caller: Caller | null,
   { rerun, steps }: VisibleRerun,
   choice: ValueOf<typeof stepChoice>,
   { leftOut, status }: { readonly leftOut?: RerunPlan['leftOut']; readonly status: number } = { status: 200 },
@@ -399,7 +400,8 @@ function shownRerun(
   const first = steps?.[0] ?? firstStepOf(services.state, rerun);
   function* read(): TimeSliced<ValueOf<typeof startedRerun>> {
     const chosen = yield* chosenSteps(services.state, rerun, choice, steps);
-    return yield* rerunJson(services, rerun, chosen, leftOut, first);
+    const shown = yield* rerunJson(services, rerun, chosen, leftOut, first);
+    return { ...shown, actions: actionsOfRerun(caller, services, rerun) };
   }
   return ({ answer }) => runInSlices(read(), services.after, (shown) => answer(shown, { status }));
 }
@@ -440,6 +442,18 @@ function findRerun(caller: Caller | null, services: Pick<Services, 'state'>, id:
 const mayAccessAll = (caller: Caller | null, { state }: Pick<Services, 'state'>, rerun: Rerun): boolean =>
   mayAccessJob(caller, rerun.jobsPrefix) ||
   stepsOf(state, rerun).every(({ planned }) => mayAccessJob(caller, planned.job));
+
+/** Only a caller who may run all jobs of a rerun can stop it. */
+export function actionsOfRerun(caller: Caller | null, { state }: Pick<Services, 'state'>, rerun: Rerun) {
+  if (!isRerunActive(rerun)) return undefined;
+  const mayRun = (job: string): boolean => hasRoleFor(caller, 'runner', job);
+  if (mayRun(rerun.jobsPrefix)) return ['stop'] as const;
+  // The steps are only read for callers who may run some of the jobs.
+  const mayRunSome = prefixesFor(caller, 'runner').some((prefix) => prefix.startsWith(rerun.jobsPrefix));
+  return mayRunSome && stepsOf(state, rerun).every(({ planned }) => mayRun(planned.job))
+    ? (['stop'] as const)
+    : undefined;
+}
 
 /** A rerun that is limited to the jobs that the caller may access. `steps` is only set if some steps are hidden. */
 interface VisibleRerun {

@@ -24,6 +24,8 @@ import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
+import { offered, omitIfEmpty } from '../access/actions.ts';
+import type { Caller } from '../access/authentication.ts';
 import { isRemovedNode } from '../nodes/member-views.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -191,6 +193,22 @@ export function recentAttempts(
 }
 
 type WaitingExecution = ValueOf<typeof waitingAttemptSchema>;
+
+/** Adds what the caller can do with an attempt, or with a run that waits. */
+export function withActions<Row extends ValueOf<typeof recentAttemptSchema> | WaitingExecution>(
+  caller: Caller | null,
+  row: Row,
+): Row {
+  const actions = omitIfEmpty(offered(caller, row.job_name, { stop: canBeStopped(row) }));
+  return actions === undefined ? row : { ...row, actions };
+}
+
+function canBeStopped(row: ValueOf<typeof recentAttemptSchema> | WaitingExecution): boolean {
+  // A due time has no run before the leader has launched it.
+  if (row.state === 'waiting') return row.run !== undefined;
+  if (row.next_attempt !== undefined) return true;
+  return row.stop === undefined && (row.state === 'running' || row.running_at !== undefined);
+}
 
 export const heldJson = (
   { job, dueAtMs, reason, awaitsLeader }: HeldRun,

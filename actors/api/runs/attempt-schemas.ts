@@ -15,6 +15,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { causes } from '../../../src/state/runs/records.ts';
 import { endStates } from '../../../src/state/runs/results/run-results.ts';
+import { rowActions } from '../access/actions.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
 import { noteRepetitions } from '../reruns/repetitions.ts';
 import { recentProperties } from './attempt-properties.ts';
@@ -81,6 +82,8 @@ const attempt = {
 /** Lists with the attempts of all jobs always contain these keys. Other lists only do if the query contains `run`. */
 const keysOfRun = allOptional({ run: runIdSchema, trigger });
 
+const actions = rowActions('stop', 'Only in lists, if the caller can stop it.');
+
 export const recentAttempt = objectOf({
   ...attempt,
   output: optional({ ...bytesAsText, description: 'Always omitted here: get the attempt to see its output.' }),
@@ -89,6 +92,7 @@ export const recentAttempt = objectOf({
   scheduled_at: time,
   ...cycleTimeProperties,
   ...allOptional(recentProperties),
+  actions,
 });
 
 export const unrunLaunchSchema = named(
@@ -132,6 +136,7 @@ export const waitingAttemptSchema = named(
     waits_for: { ...oneOf(waitCodes), description: 'The reason as a code. Later releases may add codes.' },
     starts_at: optional({ ...time, description: 'Only for `hours` and `spread`: when that wait ends.' }),
     owner: optional({ ...text, description: 'Owner of the job. Omitted if it has none.' }),
+    actions,
   }),
 );
 

@@ -51,6 +51,7 @@ import {
   NO_OUTPUT,
   recentAttempts,
   waitingJson,
+  withActions,
 } from './attempt-json.ts';
 import {
   attemptSchema,
@@ -378,8 +379,13 @@ const listAllAttempts = route('GET /v1/executions', {
     const { state, job } = asked;
     if (job !== null) findJobOrInstance(services, job);
     return ({ answerEach }) => {
-      const answer = ({ total, records }: RecentPage<AttemptRecord>): void =>
-        answerEach(mapLazily(records, recentAttempts(services, job)), total);
+      const answer = ({ total, records }: RecentPage<AttemptRecord>): void => {
+        const toJson = recentAttempts(services, job);
+        answerEach(
+          mapLazily(records, (record) => withActions(caller, toJson(record))),
+          total,
+        );
+      };
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
         const repetitionsOf = oncePerKey((name: JobName) => noteRepetitionsOf(services, name));
@@ -392,7 +398,7 @@ const listAllAttempts = route('GET /v1/executions', {
           })),
           total,
         );
-      } else if (state === 'waiting') answerWaiting(answerEach, services, asked);
+      } else if (state === 'waiting') answerWaiting(answerEach, services, caller, asked);
       else if (state === 'late') answer(services.state.recentLates(asked));
       else if (state === 'lost') answer(services.state.recentLosses(asked));
       else findBegun(services, asked, state, answer);
@@ -434,6 +440,7 @@ function attemptsQuery(
 function answerWaiting(
   answerEach: AnswerEach,
   services: Reads,
+  caller: Caller | null,
   { job, node, owner, start, end, prefix }: AttemptsQuery,
 ): void {
   const { state, activeWork, jobIndex, after } = services;
@@ -458,7 +465,7 @@ function answerWaiting(
           // A client that requests pages up to the total would be refused beyond the limit.
           const listed = Math.min(rows.length + total, Math.max(rows.length, runLimits.listedLaunches));
           answerEach(
-            mapLazily(page, (row) => row()),
+            mapLazily(page, (row) => withActions(caller, row())),
             listed,
           );
         });

@@ -80,6 +80,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { firstAllowedMs, openingsOf } from '../../../src/state/runs/timing/may-start.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { isCancellable, offered, omitIfEmpty, rowActions } from '../access/actions.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import type { Failure } from '../server/outcomes.ts';
@@ -131,6 +132,7 @@ export const plannedRun = named(
       ...text,
       description: 'Only in lists: the value of `after` for the page that follows this run.',
     }),
+    actions: rowActions('cancel', 'Only in the list of a job, if the caller can cancel the run.'),
     definition: {
       ...constant('at_start'),
       description: "The run uses the job's definition at the time when it starts, not the current one.",
@@ -363,10 +365,14 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   query: { ...listQuery, prefix, phase },
   answers: listAnswers,
   errors: ['job_not_found', 'query_invalid'],
-  handle({ path, query }, services: Listing) {
+  handle({ path, query, caller }, services: Listing) {
     const { name } = findJobOrInstance(services, path.job);
+    const withActions = (run: ValueOf<typeof plannedRun>) => ({
+      ...run,
+      actions: omitIfEmpty(offered(caller, name, { cancel: isCancellable(run.phase) })),
+    });
     if (query.prefix === undefined && query.phase === undefined)
-      return listRuns(services, name, query, ({ job }) => job === name);
+      return listRuns(services, name, query, ({ job }) => job === name, withActions);
     const filter = query.prefix === undefined ? 'phase' : 'prefix';
     if (query.from !== undefined || query._start !== undefined)
       reject(filter, `\`${filter}\` cannot be combined with \`from\` or \`_start\`: use \`after\` for the next page`);
@@ -377,7 +383,7 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
     const reading = isIndexed
       ? readByPhase(services, name, phase, readPhaseCursor(phase, after), most)
       : readByKey(services, name, { prefix, after: readKeyCursor(after) }, phase, most);
-    return ({ answer }) => runInSlices(reading, services.after, answer);
+    return ({ answer }) => runInSlices(reading, services.after, (runs) => answer(runs.map(withActions)));
   },
 });
 
@@ -602,20 +608,22 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
           retrying: { ...count, description: 'Those of them that wait for a retry.' },
           later: { ...count, description: 'Runs whose time has not come.' },
           held: { ...flag, description: 'Whether a pause with `hold_planned` keeps these runs from starting.' },
+          actions: rowActions('retry', 'Set if the caller can start the waiting retries now.'),
         }),
       ),
     ],
   },
   errors: ['job_not_found'],
-  handle({ path }, services: Listing & Pick<Services, 'nowMs'>) {
+  handle({ path, caller }, services: Listing & Pick<Services, 'nowMs'>) {
     const { state, after, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
     const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
     const open = countOpenPlans(state, job.name);
     const retrying = countRetrying(state, job.name);
+    const actions = omitIfEmpty(offered(caller, job.name, { retry: retrying > 0 }));
     return ({ answer }) =>
       runInSlices(countPlans(state, job.name, nowMs()), after, ({ waiting, later }) =>
-        answer({ waiting: waiting + open, retrying, later, held }),
+        answer({ waiting: waiting + open, retrying, later, held, actions }),
       );
   },
 });
@@ -628,6 +636,7 @@ function listRuns(
   job: JobName | null,
   { from, after: cursor, _start: start = 0, _end: end = Number.POSITIVE_INFINITY }: QueryValues<typeof listQuery>,
   isWanted: (run: PlannedRecord) => boolean,
+  complete = (run: ValueOf<typeof plannedRun>) => run,
 ): Reply<readonly ValueOf<typeof plannedRun>[]> {
   const { state, after } = services;
   const fromMs = from === undefined ? 0 : Date.parse(from);
@@ -647,7 +656,7 @@ function listRuns(
     const upcoming = yield* countWanted(state, job, countedFromMs, isWanted);
     return { shown, total: failed.length + upcoming };
   }
-  return ({ answer }) => runInSlices(read(), after, ({ shown, total }) => answer(shown, { total }));
+  return ({ answer }) => runInSlices(read(), after, ({ shown, total }) => answer(shown.map(complete), { total }));
 }
 
 /** Only reads the records of the runs on the page, and of one run of each job. */

@@ -7,7 +7,7 @@ import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasBegun, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
 import { openRepetitionOf, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { isRepeatable, offered, planActions } from '../access/actions.ts';
+import { isCancellable, isRepeatable, offered, planActions } from '../access/actions.ts';
 import { notDoneJson, notDoneSchema } from '../reruns/not-done.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -62,7 +62,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
         retry: phase === 'retrying',
         rerun: listed !== undefined && !repeating && isRepeatable(job, listed),
         dismiss: listed !== undefined && !repeating,
-        cancel: phase === 'planned' || waits,
+        cancel: isCancellable(phase),
         stop: stored !== undefined && waits,
       }),
     };

@@ -13,6 +13,8 @@ export interface ActiveRun {
   readonly isWaiting: boolean;
   /** False if it is known that the job's schedule or another job has started the run. */
   readonly isManual: boolean;
+  /** Those of one of its attempts. Undefined if none has any. */
+  readonly actions: readonly 'stop'[] | undefined;
 }
 
 /** Runs that a user has started together. */
@@ -35,7 +37,8 @@ export function activeRunsIn(listed: readonly ListedRun[], jobs: readonly string
     const job = jobOfInstance(jobName(entry.job_name));
     if (!wanted.has(job)) continue;
     const isManual = 'id' in entry ? entry.cause === 'manual' : (runs.get(id)?.isManual ?? true);
-    runs.set(id, { id, job, jobOrInstance: entry.job_name, isWaiting: !('id' in entry), isManual });
+    const actions = entry.actions ?? runs.get(id)?.actions;
+    runs.set(id, { id, job, jobOrInstance: entry.job_name, isWaiting: !('id' in entry), isManual, actions });
   }
   return [...runs.values()];
 }

@@ -60,6 +60,3 @@ export function changeWords({ jobs, names = [], changed, action, settings = [] }
   const which = action === 'change' ? `: ${settings.join(', ').replaceAll('_', ' ')}` : '';
   return `${what} ${participles[action]}${which}`;
 }
-
-export const isUndoable = ({ action, changed, complete }: BulkChange): boolean =>
-  complete && changed > 0 && !['run', 'restore', 'revert'].includes(action);

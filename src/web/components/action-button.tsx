@@ -4,7 +4,10 @@ import type { JobAction, Route, WithActions } from '../api/offers.ts';
 import { useAllows, useMay } from '../api/offers.ts';
 import { withoutRepetition } from './without-repetition.ts';
 
-/** How the server offers an action: as one of a thing, as one of the job with this name, or as a route. */
+/**
+ * How the server offers an action: as one of a thing, as one of the job with this name, or as a route. Whether a run can be
+ * stopped, cancelled or retried is never a matter of its job.
+ */
 export type Offer<Action> =
   | {
       readonly of: WithActions<Action> | undefined;
@@ -12,7 +15,12 @@ export type Offer<Action> =
       readonly job?: never;
       readonly route?: never;
     }
-  | { readonly job: string; readonly action: JobAction; readonly of?: never; readonly route?: never }
+  | {
+      readonly job: string;
+      readonly action: Exclude<JobAction, 'stop' | 'plan'>;
+      readonly of?: never;
+      readonly route?: never;
+    }
   | { readonly route: Route; readonly action?: never; readonly of?: never; readonly job?: never };
 
 /** Shows its children if the server offers the action. Only a name needs a request, so long lists use `of`. */

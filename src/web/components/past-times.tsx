@@ -4,6 +4,7 @@ import type { Job, Operations } from '../../../dist/api-types.d.ts';
 import { wallMs } from '../../common/units.ts';
 import { request } from '../api/client.ts';
 import { useClusterZone } from '../api/cluster-zone.ts';
+import { allows } from '../api/offers.ts';
 import { usePlan } from '../api/plans.ts';
 import { roughly } from '../format/duration.ts';
 import { countText, pairTexts } from '../format/formats.ts';
@@ -11,6 +12,7 @@ import { commonParams, defaultRules, type ParamRules, paramsAt, withoutDefaults 
 import { timeOfDay } from '../format/time-of-day.ts';
 import { backfillWords, scheduledDuringBackfill } from '../format/waiting.ts';
 import { jobZone } from '../format/zone.ts';
+import { ActionButton } from './action-button.tsx';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { dueWords, ZoneWords } from './due-times.tsx';
 import { FollowingJobs } from './following-jobs.tsx';
@@ -157,16 +159,17 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
         <Problem error={refusal ?? error?.message ?? null} />
         <div className="dialog-buttons">
           <DialogDismiss className="button plain">Cancel</DialogDismiss>
-          {underWay !== null && underWay.left > 0 ? (
-            <button
+          {underWay !== null && allows(underWay, 'cancel') ? (
+            <ActionButton
+              of={underWay}
+              action="cancel"
               className="button"
-              type="button"
               onClick={() =>
                 attempt(() => request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } }).then(renew))
               }
             >
               Cancel waiting runs
-            </button>
+            </ActionButton>
           ) : (
             <button
               className="button main"

@@ -1,6 +1,7 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { request } from '../api/client.ts';
+import { allows, type WithActions } from '../api/offers.ts';
 import { usePlan } from '../api/plans.ts';
 import { countText } from '../format/formats.ts';
 import { ActionButton } from './action-button.tsx';
@@ -10,6 +11,8 @@ import { IfStillOffered } from './key-offer.tsx';
 import { useAttempt } from './use-attempt.ts';
 
 interface Props {
+  /** The work of the key, or the counts of the job's planned runs. */
+  readonly of: WithActions<string>;
   readonly job: string;
   /** Undefined for all planned runs of the job. */
   readonly runKey?: string;
@@ -17,7 +20,7 @@ interface Props {
 }
 
 /** Starts the retries of planned runs without waiting for their times, if the user confirms it. */
-export function RetryNow({ job, runKey: key, className }: Props) {
+export function RetryNow({ of, job, runKey: key, className }: Props) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const queries = useQueryClient();
@@ -27,7 +30,7 @@ export function RetryNow({ job, runKey: key, className }: Props) {
     );
   return (
     <>
-      <ActionButton job={job} action="plan" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
+      <ActionButton of={of} action="retry" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
         Retry now
       </ActionButton>
       <Problem error={error} />
@@ -58,7 +61,7 @@ function WaitingRetries({ job }: { readonly job: string }) {
     async (signal) => (await request('GET /v1/jobs/{job}/planned-counts', { path: { job }, signal })).body,
   );
   return (
-    <Consequences of={counts} isRefusal={({ retrying }) => retrying === 0}>
+    <Consequences of={counts} isRefusal={(plan) => !allows(plan, 'retry')}>
       {({ retrying }) => (
         <p>
           {countText(retrying, 'run waits', 'runs wait')} for a retry. This starts the next attempt of each planned run

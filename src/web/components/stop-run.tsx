@@ -55,32 +55,34 @@ interface StopProps {
   readonly className: string;
 }
 
-/** Stops a run if the user confirms it. The button is disabled while the run is being stopped. */
-export const StopButton = ({ run, className }: StopProps) => (
-  <ActionButton
-    job={run.job_name}
-    action="stop"
-    className={className}
-    onClick={() => askToStop(run)}
-    disabled={run.stop !== undefined}
-  >
-    <Icon name="stopped" />
-    {run.stop === undefined ? 'Stop…' : 'Stopping'}
-  </ActionButton>
-);
+/** Stops a run if the user confirms it. While the run is being stopped, a disabled button says so. */
+export const StopButton = ({ run, className }: StopProps) =>
+  isBeingStopped(run) ? (
+    <button className={className} type="button" disabled>
+      <Icon name="stopped" />
+      Stopping
+    </button>
+  ) : (
+    <ActionButton of={run} action="stop" className={className} onClick={() => askToStop(run)}>
+      <Icon name="stopped" />
+      Stop…
+    </ActionButton>
+  );
+
+const isBeingStopped = ({ stop, state, running_at: runningAt }: RecentExecution): boolean =>
+  stop !== undefined && (state === 'running' || runningAt !== undefined);
 
 interface WaitingProps {
-  readonly run: Pick<WaitingExecution, 'job_name' | 'run' | 'attempts' | 'key'>;
+  readonly run: WaitingExecution;
   readonly className: string;
 }
 
-/** Stops a run that waits, if the user confirms it. The button is left out if no server has launched the run yet. */
+/** Stops a run that waits, if the user confirms it. */
 export function StopWaiting({ run, className }: WaitingProps) {
-  const { job_name: job, run: id, attempts, key } = run;
-  if (id === undefined) return null;
+  const { job_name: job, run: id = '', attempts, key } = run;
   const stop = (): void => askToStop({ id, run: id, job_name: job, key, next_attempt: attempts });
   return (
-    <ActionButton job={job} action="stop" className={className} onClick={stop}>
+    <ActionButton of={run} action="stop" className={className} onClick={stop}>
       Stop…
     </ActionButton>
   );

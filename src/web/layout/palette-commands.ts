@@ -177,9 +177,8 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
       notDone !== undefined &&
       action(`Rerun ${countText(notDone, 'run')} of ${name}…`, 'notDone', rerun),
     allows(job, 'stop') &&
-      latest?.state === 'running' &&
       action(`Stop ${name}…`, 'stopped', () =>
-        job.per_node ? askToStopJob(name) : askToStop({ job_name: name, ...latest }),
+        job.per_node || latest?.state !== 'running' ? askToStopJob(name) : askToStop({ job_name: name, ...latest }),
       ),
     allows(job, disabled ? 'enable' : 'disable') &&
       action(`${disabled ? 'Enable' : 'Disable'} ${name}`, disabled ? 'enable' : 'disabled', toggle),

@@ -10,6 +10,10 @@ interface Agenda {
   }[];
 }
 
+interface WithActions {
+  readonly actions?: readonly string[];
+}
+
 const onA1 = { command: 'work', tags: { node: 'a1' } };
 const textAt = async (cluster: Cluster, target: string): Promise<string> => (await cluster.request('GET', target)).text;
 
@@ -147,12 +151,16 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     expect(await cluster.ask('GET', '/v1/jobs/long/obstacles')).toMatchObject({ notes: [] });
     await cluster.runTo(70_000);
     expect(await textAt(cluster, '/v1/jobs/long/obstacles')).toContain('both will run at the same time');
+    await cluster.apply({ name: 'held', schedule: '@manually', hours: '22:00-23:00', ...onA1 });
+    await cluster.must('run held --queue --detach --yes');
+    expect(await textAt(cluster, '/v1/jobs/held/obstacles')).toContain('another run already waits');
 
     cluster.crashHost('a1');
     await cluster.runFor(20_000);
     await cluster.must('nodes remove a1 --yes');
     await cluster.runTo(5 * MINUTE_MS);
     expect(await textAt(cluster, '/v1/jobs/long/why?brief')).toContain('a1 was removed from the cluster');
+    expect(await textAt(cluster, '/v1/jobs/long/why?brief')).not.toMatch(/went down|may still run/);
     expect(await textAt(cluster, '/v1/problems')).toContain('Node a1 was removed');
   });
 
@@ -165,5 +173,81 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     await cluster.runFor(5_000);
     expect(await textAt(cluster, '/v1/attention')).toContain('disk is full');
     expect(await cluster.ask('GET', '/v1/not-repeated-runs')).toMatchObject({ runs: [{ actions: ['dismiss'] }] });
+  });
+
+  it('offers to stop and cancel exactly the work that has not ended', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    const actionsAt = async (target: string) =>
+      [await cluster.ask<WithActions | WithActions[]>('GET', target)].flat().map(({ actions }) => actions);
+    const mayStop = async (job: string) => (await actionsAt(`/v1/jobs/${job}?health=true`))[0]?.includes('stop');
+    cluster.script = ({ job }) => (job === 'flaky' ? { fails: true } : { runMs: 10 * MINUTE_MS });
+    await cluster.apply([
+      { name: 'long', schedule: '@manually', ...onA1 },
+      { name: 'each', schedule: '@manually', per_node: true, ...onA1 },
+      { name: 'flaky', schedule: '@manually', retries: 1, retry: { interval: '1h' }, ...onA1 },
+    ]);
+    expect([await mayStop('long'), await mayStop('each')]).toEqual([false, false]);
+    for (const job of ['long', 'each']) await cluster.must(`run ${job} --detach --yes`);
+    const runs = [1_000, 600 * MINUTE_MS].map((afterMs, at) => ({
+      key: `k${at}`,
+      at: timeText(cluster.nowMs + afterMs),
+    }));
+    await cluster.ask('PUT', '/v1/jobs/flaky/planned-runs?create', { runs });
+    await cluster.runFor(10_000);
+    expect([await mayStop('long'), await mayStop('each')]).toEqual([true, true]);
+    for (const query of ['job=long', 'job=flaky', 'job=flaky&state=waiting'])
+      expect(await actionsAt(`/v1/executions?${query}`), query).toEqual([['stop']]);
+    expect(await actionsAt('/v1/jobs/flaky/planned-runs?phase=all')).toEqual([['cancel'], ['cancel']]);
+    expect(await actionsAt('/v1/jobs/flaky/planned-counts')).toEqual([['retry']]);
+
+    await cluster.must('stop long');
+    await cluster.ask('DELETE', '/v1/jobs/flaky/planned-runs/k0');
+    await cluster.runFor(5_000);
+    expect(await mayStop('long')).toBe(false);
+    for (const target of ['/v1/executions?job=long', '/v1/executions?job=flaky', '/v1/jobs/flaky/planned-counts'])
+      expect(await actionsAt(target), target).toEqual([undefined]);
+    expect(await actionsAt('/v1/jobs/flaky/planned-runs?phase=all')).toEqual([undefined, ['cancel']]);
+  });
+
+  it('offers to undo a bulk change once, and no start of runs', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    await cluster.apply({ name: 'one', schedule: '@manually', ...onA1 });
+    const change = async (path: string, body?: object) => {
+      const { id } = await cluster.ask<{ id: string }>('POST', `/v1/bulk-changes${path}`, body);
+      await cluster.runFor(3_000);
+      return id;
+    };
+    const offers = async () =>
+      (await cluster.ask<WithActions[]>('GET', '/v1/bulk-changes')).map(({ actions }) => actions);
+    await change('', { action: 'run', names: ['one'] });
+    const id = await change('', { action: 'disable', names: ['one'] });
+    expect(await offers()).toEqual([['undo'], undefined]);
+    await change(`/${id}/undo`);
+    expect(await offers()).toEqual([undefined, undefined, undefined]);
+  });
+
+  it('offers no rerun of a run that has succeeded at its third attempt', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    cluster.script = ({ attempt }) => ({ fails: attempt < 3 });
+    await cluster.apply({ name: 'third', schedule: '1 0 * * *', retries: 2, retry: { interval: '1s' }, ...onA1 });
+    await cluster.runTo(80_000);
+    const attempts = await cluster.ask<{ run: string }[]>('GET', '/v1/executions?job=third');
+    expect(attempts).toHaveLength(3);
+    expect(await cluster.ask('GET', `/v1/runs/${attempts.at(-1)?.run}`)).toMatchObject({ actions: [] });
+  });
+
+  it('never says that a queued run waits for a node while one is idle', async () => {
+    const cluster = await Cluster.start({ agents: 1 });
+    cluster.script = ({ job }) => ({ runMs: job === 'second' ? 20_000 : 1_000 });
+    await cluster.apply([
+      { name: 'first', schedule: '@manually', ...onA1 },
+      { name: 'second', after: { jobs: ['first'] }, ...onA1 },
+    ]);
+    const [atOnce, behind] = [
+      await cluster.cli('run first --queue --yes'),
+      await cluster.cli('run first --queue --yes'),
+    ];
+    expect(atOnce.text + behind.text).not.toContain('waiting for a node');
+    expect(behind.text).toContain('waiting for the end of an earlier cycle of the job, or of the steps after it');
   });
 });

@@ -20,7 +20,7 @@ import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/r
 import { runId } from '../../../../src/state/runs/runs.ts';
 import { actionsOfJob } from '../../access/actions.ts';
 import type { Caller } from '../../access/authentication.ts';
-import { recentAttempts } from '../../runs/attempt-json.ts';
+import { recentAttempts, withActions } from '../../runs/attempt-json.ts';
 import { recentAttemptSchema } from '../../runs/attempt-schemas.ts';
 import { runOf } from '../../runs/run-members.ts';
 import { runIdSchema, startedBy, startedStates } from '../../runs/run-schemas.ts';
@@ -158,7 +158,7 @@ const getNode = route('GET /v1/jobs/:job/nodes/:node', {
     ],
   },
   errors: ['job_not_found', jobNodeNotFound],
-  handle({ path }, services: Reads) {
+  handle({ path, caller }, services: Reads) {
     const job = findJob(services, path.job);
     const node =
       readJobNode(services, job, nodeName(path.node)) ??
@@ -171,7 +171,7 @@ const getNode = route('GET /v1/jobs/:job/nodes/:node', {
     });
     const toJson = recentAttempts(services, name);
     const latest = attempts.slice(-limits.historyOfNodes).reverse();
-    return { node: jobNodeJson(job, node), attempts: latest.map((attempt) => toJson(attempt)) };
+    return { node: jobNodeJson(job, node), attempts: latest.map((attempt) => withActions(caller, toJson(attempt))) };
   },
 });
 

@@ -61,21 +61,17 @@ export function RerunProgress({ rerun }: Pick<Props, 'rerun'>) {
   );
 }
 
-export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
+export function StopRerun({ rerun, title, renew }: Props) {
+  const { id, state } = rerun;
   const { attempt, error, isBusy } = useAttempt();
   const [isAsking, setAsking] = useState(false);
   const stop = (): void =>
     attempt(() => request('DELETE /v1/reruns/{rerun}', { path: { rerun: String(id) } }).finally(renew));
-  if (state !== 'running') return state === 'stopping' && <span className="quiet">Stopping</span>;
+  if (state === 'stopping') return <span className="quiet">Stopping</span>;
   return (
     <>
       <Problem error={error} />
-      <ActionButton
-        route="DELETE /v1/reruns/{rerun}"
-        className="button"
-        disabled={isBusy}
-        onClick={() => setAsking(true)}
-      >
+      <ActionButton of={rerun} action="stop" className="button" disabled={isBusy} onClick={() => setAsking(true)}>
         Stop…<span className="only-reader">: {title}</span>
       </ActionButton>
       {isAsking && (

@@ -72,9 +72,14 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
           {applied !== null && jobs.size === 0 && (
             <>
               <span role="status">{changeWords(applied)}</span>
-              <button className="button" type="button" onClick={() => finish(undoChange(applied.id, () => undefined))}>
+              <ActionButton
+                of={applied}
+                action="undo"
+                className="button"
+                onClick={() => finish(undoChange(applied.id, () => undefined))}
+              >
                 Undo
-              </button>
+              </ActionButton>
             </>
           )}
           {jobs.size > 0 && (

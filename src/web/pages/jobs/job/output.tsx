@@ -46,7 +46,7 @@ export function OutputPane({ execution }: Props) {
         <Link className="button plain" href={runPath(job, id)}>
           Open log
         </Link>
-        {isRunning && <StopButton run={execution} className="button danger" />}
+        <StopButton run={execution} className="button danger" />
       </div>
       <div className={isRunning ? 'log-frame runs-now' : 'log-frame'}>
         {page !== null && <LogLines output={output} page={page} isRunning={isRunning} timeOf={timeOf} />}

@@ -3,7 +3,7 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { describeBackfill } from '../../../../common/backfill-counts.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useAllows } from '../../../api/offers.ts';
+import { allows } from '../../../api/offers.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { backfillWords } from '../../../format/waiting.ts';
@@ -31,7 +31,6 @@ interface Props {
 }
 
 function Progress({ name, underWay, renew }: Props) {
-  const mayStop = useAllows(name, 'stop');
   const { attempt, error } = useAttempt();
   // No event reports that someone else has cancelled the backfill.
   useEffect(() => {
@@ -45,7 +44,7 @@ function Progress({ name, underWay, renew }: Props) {
     <Notice
       title="Backfill in progress."
       isBad={error !== null}
-      {...(underWay.left > 0 && mayStop ? { action: { label: 'Cancel waiting runs', run: stop } } : {})}
+      {...(allows(underWay, 'cancel') ? { action: { label: 'Cancel waiting runs', run: stop } } : {})}
     >
       {backfillWords(underWay)}.{error !== null && ` Not cancelled: ${error}`}
     </Notice>

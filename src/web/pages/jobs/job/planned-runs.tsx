@@ -85,13 +85,13 @@ export function PlannedRuns({ name }: { readonly name: string }) {
 
 function Retries({ job }: { readonly job: string }) {
   const { answer } = useLiveQuery('GET /v1/jobs/{job}/planned-counts', {}, optionsFor(job));
-  const retrying = answer?.body.retrying ?? 0;
-  if (retrying === 0) return null;
-  const waiting = `${countText(retrying, 'run waits', 'runs wait')} for a retry`;
+  const counts = answer?.body;
+  if (counts === undefined || counts.retrying === 0) return null;
+  const waiting = `${countText(counts.retrying, 'run waits', 'runs wait')} for a retry`;
   return (
     <div className="planned-filters">
       <span className="quiet">{waiting}</span>
-      <RetryNow job={job} className="button" />
+      <RetryNow of={counts} job={job} className="button" />
     </div>
   );
 }
@@ -153,7 +153,7 @@ function Rows({ runs, renew }: { readonly runs: readonly PlannedRun[]; readonly 
             {detailsOf(run)}
           </span>
           <span>{whenWords(Date.parse(run.at))}</span>
-          {run.state === 'planned' && <CancelPlan plan={run} renew={renew} className="row-button link" />}
+          <CancelPlan of={run} plan={run} renew={renew} className="row-button link" />
         </li>
       ))}
     </ul>

@@ -139,16 +139,9 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
                 {withKey(run, run.waiting_for === undefined ? startedBy(run) : `Waiting: ${run.waiting_for}`)}
               </td>
               <td className="only-wide number">
-                {(run.state === 'running' || run.next_attempt !== undefined) && (
-                  <ActionButton
-                    job={run.job_name}
-                    action="stop"
-                    className="row-button link"
-                    onClick={() => askToStop(run)}
-                  >
-                    Stop…
-                  </ActionButton>
-                )}
+                <ActionButton of={run} action="stop" className="row-button link" onClick={() => askToStop(run)}>
+                  Stop…
+                </ActionButton>
               </td>
             </tr>
           ),

@@ -45,7 +45,7 @@ export function ListFooter(props: Props) {
         {undoable !== null && <UndoOffer change={undoable} undo={undo} />}
         {isStarted && <StartedProgress started={started} stop={stop} />}
         {undoable === null && !isStarted && <b>{names.size.toLocaleString(locale)} selected</b>}
-        <Actions {...props} canStop={selection.isAnyRunning && !isStarted} />
+        <Actions {...props} hasOtherStop={isStarted} />
       </div>
     );
   }
@@ -88,9 +88,9 @@ export const Undo = (props: UndoProps) => (
 const UndoOffer = ({ change, undo }: UndoProps) => (
   <>
     <span role="status">{changeWords(change)}</span>
-    <button className="button" type="button" onClick={() => void undo(change)}>
+    <ActionButton of={change} action="undo" className="button" onClick={() => void undo(change)}>
       Undo
-    </button>
+    </ActionButton>
   </>
 );
 
@@ -109,12 +109,14 @@ const lessCommon: readonly Action[] = [
 ];
 
 interface ActionsProps extends Props {
-  readonly canStop: boolean;
+  /** Whether the footer already has a button that stops the runs which the user has started. */
+  readonly hasOtherStop: boolean;
 }
 
-function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps) {
+function Actions({ selection, total, start, stop, pause, hasOtherStop }: ActionsProps) {
   const { names, offers, selectAll, clear } = selection;
   const mayChange = useMay('POST /v1/bulk-changes/preview');
+  const showsStop = offers('stop') && !hasOtherStop;
   const stopAll = () => stop({ jobs: [...names] });
   const act = (kind: ActionKind) => () => start(kind, [...names]);
   const others = mayChange ? lessCommon.filter(({ kind }) => offers(kind === 'change' ? 'edit' : kind)) : [];
@@ -132,7 +134,7 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
           Run
         </ActionButton>
       )}
-      {canStop && (
+      {showsStop && (
         <ActionButton route="POST /v1/bulk-changes" className="button only-wide" onClick={stopAll}>
           Stop…
         </ActionButton>
@@ -163,7 +165,7 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
           <MenuItem className="menu-item" onClick={clear}>
             Clear selection
           </MenuItem>
-          {canStop && (
+          {showsStop && (
             <MenuItem className="menu-item" onClick={stopAll}>
               Stop…
             </MenuItem>

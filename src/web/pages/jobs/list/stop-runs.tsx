@@ -2,6 +2,7 @@ import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useRef, useState } from 'react';
 import { type ActiveRun, jobWords, type StartedRuns, startedIn } from '../../../api/active-runs.ts';
 import { messageOf } from '../../../api/client.ts';
+import { allows } from '../../../api/offers.ts';
 import { usePlan } from '../../../api/plans.ts';
 import { loadActiveRuns, type StopResult, stopRuns, useActiveCount } from '../../../api/stop-runs.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
@@ -61,7 +62,8 @@ export function StopRuns({ choice: { jobs, started }, onClose }: DialogProps) {
     (signal) => loadActiveRuns(jobs, signal),
     { pollMs },
   );
-  const active = started === undefined ? (data ?? []) : startedIn(data ?? [], started);
+  const offered = (data ?? []).filter((run) => allows(run, 'stop'));
+  const active = started === undefined ? offered : startedIn(offered, started);
   const runs = stopping ?? active;
   const stop = (): void => {
     // The button that has the focus disappears.

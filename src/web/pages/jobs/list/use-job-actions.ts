@@ -1,16 +1,10 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { StartedRuns } from '../../../api/active-runs.ts';
-import {
-  type BulkChange,
-  changeJobs,
-  isUndoable,
-  type JobPatch,
-  participleOf,
-  undoChange,
-} from '../../../api/bulk-changes.ts';
+import { type BulkChange, changeJobs, type JobPatch, participleOf, undoChange } from '../../../api/bulk-changes.ts';
 import { codeOf, messageOf } from '../../../api/client.ts';
 import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
+import { allows } from '../../../api/offers.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
@@ -100,8 +94,8 @@ export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) 
     const done = await follow({ verb: verbs[kind], of: jobs.length }, (progress) =>
       changeJobs({ action: kind, ...which, ...(settings && { settings }) }, progress),
     );
-    if (isUndoable(done)) setUndoable(done);
-    if (isUndoable(done) && kind === 'delete') onDeletion?.(done);
+    if (allows(done, 'undo')) setUndoable(done);
+    if (allows(done, 'undo') && kind === 'delete') onDeletion?.(done);
     if (kind === 'run' && done.changed > 0)
       setStarted({ id: done.id, jobs, total: done.changed, earlier: new Set(active.map(({ id }) => id)) });
     if (kind === 'delete' && done.refused === 0)

@@ -15,8 +15,6 @@ export interface Selection {
   readonly isWholeList: boolean;
   /** Whether the server offers an action for a selected job. For jobs that aren't loaded, it decides when it is asked. */
   readonly offers: (action: JobAction) => boolean;
-  /** Whether any of the selected jobs may be running. Jobs that aren't loaded count as running. */
-  readonly isAnyRunning: boolean;
   readonly toggle: (name: string) => void;
   /** Selects the given job, and all jobs between it and the last selected one. */
   readonly selectTo: (name: string) => void;
@@ -38,8 +36,6 @@ export function useSelection(filter: JobFilter, { total, loaded }: Listed): Sele
     names,
     isWholeList: names.size > 0 && isExactly(names, total, loaded()),
     offers: (action) => known.length < names.size || known.some((job) => allows(job, action)),
-    isAnyRunning:
-      known.length < names.size || known.some(({ runs = [] }) => runs.some(({ state }) => state === 'running')),
     toggle: (name) => {
       setLatest(name);
       setNames((before) => toggled(before, name));

@@ -86,11 +86,9 @@ function RunningRow({ run }: { readonly run: RecentExecution }) {
       </td>
       <td className="quiet only-desk one-line">{owner}</td>
       <td className="only-wide number">
-        {run.stop === undefined && (
-          <ActionButton job={job} action="stop" className="row-button link" onClick={() => askToStop(run)}>
-            Stop…
-          </ActionButton>
-        )}
+        <ActionButton of={run} action="stop" className="row-button link" onClick={() => askToStop(run)}>
+          Stop…
+        </ActionButton>
       </td>
     </tr>
   );

@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
-import { allows } from '../../../api/offers.ts';
+import { allows, type WithActions } from '../../../api/offers.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Confirm } from '../../../components/confirm.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
@@ -25,7 +25,7 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
   const nextAttempt = phase === 'retrying' || undefined;
   return (
     <>
-      {allows(work, 'retry') && <RetryNow job={job} runKey={key} className="button main" />}
+      <RetryNow of={work} job={job} runKey={key} className="button main" />
       {listed !== undefined && allows(work, 'rerun') && (
         <RerunButton asked={{ runs: [listed] }} className="button main">
           <Icon name="run" />
@@ -35,7 +35,7 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
       {listed !== undefined && allows(work, 'dismiss') && (
         <DismissButton asked={{ runs: [listed] }} count={1} className="button" />
       )}
-      {allows(work, 'cancel') && <CancelPlan plan={plan} renew={renew} className="button" />}
+      <CancelPlan of={work} plan={plan} renew={renew} className="button" />
       {!hasStop && run !== undefined && (
         <ActionButton
           of={work}
@@ -51,17 +51,18 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
   );
 }
 
-export function CancelPlan({
-  plan: { job, id: key },
-  renew,
-  className,
-}: Pick<Planned, 'plan' | 'renew'> & { readonly className: string }) {
+interface CancelProps extends Pick<Planned, 'plan' | 'renew'> {
+  readonly of: WithActions<string>;
+  readonly className: string;
+}
+
+export function CancelPlan({ of, plan: { job, id: key }, renew, className }: CancelProps) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const cancel = () => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job, run: key } }).finally(renew);
   return (
     <>
-      <ActionButton job={job} action="stop" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
+      <ActionButton of={of} action="cancel" className={className} disabled={isBusy} onClick={() => setAsking(true)}>
         Cancel…<span className="only-reader">: {key}</span>
       </ActionButton>
       <Problem error={error} />

@@ -1,6 +1,7 @@
 import { Link, useLocation } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
+import { allows } from '../../../api/offers.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -125,7 +126,6 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
   const at = runs.indexOf(run);
-  const hasStop = isRunning || next !== undefined || run.running_at !== undefined;
   // Until a planned run is settled, an additional run would do its work twice.
   const isOwed = planned !== undefined && planned.plan.phase !== 'settled';
   return (
@@ -136,8 +136,8 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
         state={<State state={shownRun(run).state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />}
         summary={<RunEnd run={run} runs={runs} />}
       >
-        {planned !== undefined && <PlannedActions {...planned} hasStop={hasStop} />}
-        {hasStop && <StopButton run={run} className="button danger" />}
+        {planned !== undefined && <PlannedActions {...planned} hasStop={allows(run, 'stop')} />}
+        <StopButton run={run} className="button danger" />
         {!isRunning && !isOwed && <Again run={run} runs={runs} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />

@@ -27,6 +27,11 @@ function offersIn({ api }: NightWorld, ...roles: readonly (readonly [Role, strin
   return { solution, actions };
 }
 
+const backfill = (world: NightWorld, times: readonly string[]) =>
+  world.ask('POST', '/v1/jobs/orders/backfill', { due_times: times });
+const rerun = (world: NightWorld, times: readonly string[]) =>
+  world.rerun({ runs: times.map((at) => ({ job: 'orders', scheduled_at: at })) });
+
 describe('the solution of a problem', () => {
   it('names its only run, which the server then repeats', () => {
     const world = afterFailures(['orders']);
@@ -56,6 +61,33 @@ describe('the solution of a problem', () => {
     expect(world.ask('POST', '/v1/jobs/orders/backfill', both)[0]).toBeLessThan(300);
     expect(offersIn(world).actions).toEqual(['dismiss']);
     expect(world.ask('GET', '/v1/jobs/orders?health=true')[1].actions).not.toContain('rerun');
+  });
+
+  // No other rerun may include the jobs of an active one, whereas a backfill only claims its own runs.
+  it.each([
+    ['a backfill of all', 0, 0, backfill],
+    ['a backfill of all but one', 1, 1, backfill],
+    ['a rerun of all but one', 1, 0, rerun],
+  ])('of 30 runs, offers those that a plan would include during %s', (_, leftOut, expected, repeat) => {
+    const world = afterFailures(['orders'], 30, { latest_only: false });
+    const listed = (): { scheduled_at: string; actions: string[] }[] =>
+      world.ask('GET', '/v1/not-repeated-runs')[1].runs;
+    const times = listed().map((run) => run.scheduled_at);
+    expect(times).toHaveLength(30);
+    repeat(world, times.slice(leftOut).toReversed());
+    const offered = listed().filter(({ actions }) => actions.includes('rerun'));
+    expect(offered.map((run) => run.scheduled_at)).toEqual(times.slice(0, expected));
+    expect(offersIn(world).actions.includes('rerun')).toBe(expected > 0);
+    expect(world.ask('GET', '/v1/jobs/orders?health=true')[1].actions.includes('rerun')).toBe(expected > 0);
+    expect(world.ask('POST', '/v1/reruns/plan', { not_repeated: true })[1].steps).toHaveLength(expected);
+  });
+
+  it('offers no rerun of a job that waits for its turn in the rerun of several jobs', () => {
+    const world = afterFailures(copies);
+    const { id: plan } = world.ask('POST', '/v1/reruns/plan', { not_repeated: true })[1];
+    expect(world.ask('POST', '/v1/reruns', { not_repeated: true, plan, at_once: 1 })[0]).toBe(201);
+    expect(offersIn(world).actions).toEqual(['dismiss']);
+    for (const job of copies) expect(world.ask('GET', `/v1/jobs/${job}?health=true`)[1].actions).not.toContain('rerun');
   });
 
   it('counts the jobs and runs of a shared error', () => {

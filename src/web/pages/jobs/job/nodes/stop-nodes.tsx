@@ -1,23 +1,26 @@
 import { useLiveQuery } from '../../../../api/live.ts';
+import { allows } from '../../../../api/offers.ts';
 import { ActionButton } from '../../../../components/action-button.tsx';
 import { askToStopJob } from '../../../../components/stop-run.tsx';
 
-function useHasAttempts(job: string, state: 'running' | 'waiting'): boolean {
+/** The latest attempts may already be stopping, so more than one is loaded. */
+const loadedAttempts = 20;
+
+function useStoppable(job: string, state: 'running' | 'waiting') {
   const { answer } = useLiveQuery(
     'GET /v1/executions',
-    { job, state, _end: 1 },
+    { job, state, _end: loadedAttempts },
     { concerns: (event) => event.job === job, restMs: 500 },
   );
-  return (answer?.body.length ?? 0) > 0;
+  return answer?.body.filter((row) => 'attempt' in row).find((row) => allows(row, 'stop'));
 }
 
-/** Stops a job on all of its nodes. The button is left out while nothing runs or waits. */
+/** Stops a job on all of its nodes, if the server offers that for one of them. */
 export function StopNodes({ job }: { readonly job: string }) {
-  const isRunning = useHasAttempts(job, 'running');
-  const isWaiting = useHasAttempts(job, 'waiting');
-  if (!isRunning && !isWaiting) return null;
+  const running = useStoppable(job, 'running');
+  const waiting = useStoppable(job, 'waiting');
   return (
-    <ActionButton job={job} action="stop" className="button danger" onClick={() => askToStopJob(job)}>
+    <ActionButton of={running ?? waiting} action="stop" className="button danger" onClick={() => askToStopJob(job)}>
       Stop…
     </ActionButton>
   );
