@@ -171,6 +171,7 @@ describe('/v1/jobs/{job}/backfill', () => {
       json: { total: 2 },
     });
     expect(ask(api, 'GET').json.under_way).toEqual({
+      actions: ['cancel'],
       total: 2,
       left: 1,
       running: 1,

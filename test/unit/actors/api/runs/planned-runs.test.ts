@@ -36,7 +36,7 @@ describe('planned runs', () => {
       definition: 'at_start',
     };
     expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, { ...run, changed: true }]);
-    expect(send('GET', path)).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
+    expect(send('GET', path)).toEqual([200, [{ ...run, actions: ['cancel'], cursor: expect.any(String) }]]);
     expect(send('GET', '/v1/planned-runs')).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
     const cancelled = {
       ...run,
