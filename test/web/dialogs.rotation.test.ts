@@ -240,7 +240,7 @@ describe('dialogs and forms', needsBrowser, () => {
     await site.go(page, `jobs/compared/runs/${starts.at(-1)?.id}/compare`);
     await page.getByText('changed between these runs').waitFor();
     const text = await page.getByRole('main').textContent();
-    expect(text).toContain('users');
+    expect(text).toContain('table=users');
     expect(text).not.toMatch(/[{[]"/);
   });
 

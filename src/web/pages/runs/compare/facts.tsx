@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import { useLocation, useSearchParams } from 'wouter';
 import type { Comparison, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { flatValues } from '../../../../encoding/json-object.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Diff, readableChange, type Setting, settingsTitle } from '../../../components/diff.tsx';
@@ -24,12 +25,18 @@ function resultWords(run: RecentExecution): string {
   return run.state === 'succeeded' ? 'Exit code 0' : endWords(run);
 }
 
+function optionWords({ input }: RecentExecution): string {
+  if (input === undefined) return 'none';
+  const pairs = flatValues(input).map(([key, value]) => `${key.replace(/^params\./, '')}=${value}`);
+  return pairs.join(', ');
+}
+
 const facts: readonly Fact[] = [
   { label: 'Result', of: resultWords },
   { label: 'Node', of: ({ node_name: node }) => node },
   { label: 'Trigger', of: triggerWords },
   { label: 'Attempt', of: ({ attempt }) => String(attempt) },
-  { label: 'Run options', of: ({ input }) => (input === undefined ? 'none' : JSON.stringify(input)) },
+  { label: 'Run options', of: optionWords },
 ];
 
 /** If more settings than this have changed, they are combined into a single row. */
