@@ -83,6 +83,8 @@ class LongestFirst extends BaseSequencer {
 /** `npm run campaign flips` has its own copy of the compiled modules. */
 const flippedDist = process.env.FLIPPED_DIST;
 const dist = flippedDist ?? path.join(import.meta.dirname, 'dist');
+/** Transformed modules contain the paths of their imports, so those for the copy must not be used later. */
+const moduleCache = flippedDist === undefined ? moduleCacheFolder(import.meta.dirname) : `${flippedDist}-modules`;
 
 /**
  * Loads the compiled modules in `dist` instead of the sources. Node.js runs them faster than Vitest, which transforms
@@ -112,7 +114,7 @@ export default defineConfig({
       return { extends: true, plugins, test: { name, include, ...options } };
     }),
     // All projects, and later runs, share the transformed modules.
-    experimental: { fsModuleCache: true, fsModuleCachePath: moduleCacheFolder(import.meta.dirname) },
+    experimental: { fsModuleCache: true, fsModuleCachePath: moduleCache },
     setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts', 'test/runner/mark-processes.mjs', ...(flippedDist === undefined ? [] : ['test/campaigns/flip-probe.mjs'])],
     testTimeout: 30_000,
     hookTimeout: 60_000,
