@@ -212,6 +212,15 @@ describe('dialogs and forms', needsBrowser, () => {
     await inDialog('Europe/Berlin');
     expect(await page.getByRole('dialog').textContent()).toMatch(/\D0?2:00/);
     await takePicture(page, 'backfill-zone');
+
+    // The browser is in Berlin, where this job is due at 05:00 on the next day.
+    await apply({ ...manual, name: 'pacific', schedule: '0 20 * * *', timezone: 'America/Los_Angeles' });
+    await site.go(page, 'jobs/pacific');
+    await click('More for pacific');
+    await page.getByRole('menuitem', { name: /^Backfill/ }).click();
+    await inDialog('America/Los_Angeles');
+    await expect.poll(() => page.getByRole('dialog').textContent()).toMatch(/20:00/);
+    expect(await page.getByRole('dialog').textContent()).not.toMatch(/\D0?5:00/);
   });
 
   it("show a due time as the server has written it, even if the browser's rules for its zone differ", async () => {

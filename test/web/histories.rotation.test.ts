@@ -67,7 +67,9 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
       const errors = await page.locator('.tail, .job-status').allInnerTexts();
       expect(undone, path).toEqual(expect.arrayContaining(keysIn(errors.join())));
     }
-    expect(await open(page, 'runs?job=remind')).not.toMatch(/works again/);
+    const runs = await open(page, 'runs?job=remind');
+    expect(runs).not.toMatch(/works again/);
+    expect(keysIn(runs)).toEqual(expect.arrayContaining(undone));
     expect(await open(page, 'activity?job=report')).toContain('1 run: succeeded');
 
     for (const owner of ['Data', '']) {

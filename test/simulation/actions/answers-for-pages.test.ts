@@ -134,6 +134,9 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
       opens_at: opening,
       under_way: { waits_until: opening },
     });
+    const [progress] = await cluster.ask<object[]>('GET', '/v1/reruns?kind=backfill');
+    expect(progress).toMatchObject({ waits_until: opening });
+    expect(progress).not.toHaveProperty('remaining_ms');
     const { entries } = await cluster.ask<Agenda>(
       'GET',
       `/v1/agenda?from=${timeText(0)}&to=${timeText(1_400 * MINUTE_MS)}`,

@@ -12,6 +12,7 @@ describe('due times', () => {
     await save({ schedule: '0 9 * * *', hours, notify: { on: ['late', 'missed', 'failure'], overdue_after: '12h' } });
     expect(await announced(at('23:00'))).toEqual(['22:00']);
     expect((await cluster.must('why work 2026-01-01T09:00')).text).toContain('start at 22:00');
+    expect((await cluster.must('why work 2026-01-01T22:00')).text).toContain('start at 22:00');
     await jumpTo(at('09:00'));
     await cluster.runTo(at('09:20'));
     expect([await waiting(), await announced(at('23:00'))]).toEqual([['work hours 22:00'], ['22:00']]);
