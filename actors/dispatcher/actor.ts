@@ -99,6 +99,7 @@ const createProcessCommand = (
   startedAtNs: finished.startedAtNs,
   finishedAtNs: finished.finishedAtNs,
   output: finished.output,
+  ending: finished.ending,
   processors: start.processors ?? {},
   answerTo,
   ...(finished.droppedBytes === 0 ? {} : { droppedBytes: finished.droppedBytes }),

@@ -1,10 +1,10 @@
-import { endingOf } from '../../src/notifications/failure-reason.ts';
 import type { NotifiedAttempt } from '../../src/notifications/notification.ts';
 import { wasStopped } from '../../src/notifications/notifications.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import { noNode } from '../../src/state/inbound/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { shorten } from '../../src/state/problems/causes.ts';
+import { unknownEnding } from '../../src/state/runs/attempts/endings.ts';
 import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../src/state/runs/records.ts';
 
@@ -46,16 +46,13 @@ export class FailureLog {
   }
 
   /** `readRun` is only called if a line is logged, because reading the run takes time. */
-  ended(
-    change: EndedAttempt,
-    readRun: () => Pick<NotifiedAttempt, 'output' | 'droppedBytes' | 'stop' | 'ending'> | null,
-  ): void {
+  ended(change: EndedAttempt, readRun: () => Pick<NotifiedAttempt, 'stop' | 'ending'> | null): void {
     const { job, id, node, attempt, outcome, isRetried } = change;
     if (outcome === 'success') return;
     this.#context.count(`executions_failed_total{outcome="${outcome}"}`);
     if (!this.#mayLog()) return;
     const run = readRun();
-    const ending = endingOf({ output: '', ...run, job, outcome });
+    const ending = run?.ending ?? unknownEnding;
     const [error, lastLine] = [shorten(ending.error), shorten(ending.line)];
     const fields = {
       job,

@@ -3,6 +3,7 @@ import { monoMs, type NodeName, type WallNs, wallMsOf } from '../../src/common/u
 import { compareBytewise } from '../../src/encoding/bytes.ts';
 import { type Actor, type ActorDefinition, type Context, type Logger, localRef } from '../../src/runtime/types.ts';
 import { isPluginProcessor } from '../../src/state/jobs/executors.ts';
+import { endingAfterProcessors } from '../../src/state/outputs/explain-ending.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { isLogProcessor } from '../../src/state/outputs/outputs.ts';
 import { pluginFailureGauge, withheldOutput } from '../../src/state/outputs/withheld-output.ts';
@@ -187,7 +188,8 @@ class ProcessorActor implements Actor<ProcessorMessage> {
     }
     // Another processor may have replaced the output, for example by the path of a file. Then nothing is missing.
     const missingBytes = pipeline.output === original ? droppedBytes + original.length - given.length : 0;
-    const execution = { ...attempt, output: given, droppedBytes: missingBytes };
+    const ending = pipeline.output === original ? attempt.ending : endingAfterProcessors(job, attempt, given);
+    const execution = { ...attempt, output: given, droppedBytes: missingBytes, ending };
     const config = { ...processors[name], reporting_node: this.#config.nodeName };
     this.#context.arm(key, monoMs(this.#context.monoNow() + (processor.timeoutMs ?? outputLimits.processorMs)));
     try {

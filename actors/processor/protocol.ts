@@ -2,6 +2,7 @@ import type { StringMap } from '../../src/common/string-map.ts';
 import type { AttemptId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
 import type { MailAccount } from '../../src/notifications/settings.ts';
 import type { Ref } from '../../src/runtime/types.ts';
+import type { Ending } from '../../src/state/runs/attempts/endings.ts';
 
 /** A finished attempt, as it is passed to processors. */
 export interface ProcessedAttempt {
@@ -18,6 +19,7 @@ export interface ProcessedAttempt {
   readonly output: Uint8Array;
   /** Number of bytes that are missing at the beginning of the output, because it was too long. */
   readonly droppedBytes?: number;
+  readonly ending?: Ending | undefined;
 }
 
 /** The settings of the processor `email` that change when the configuration is reloaded. */

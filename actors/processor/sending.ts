@@ -122,6 +122,7 @@ export const runOf = (attempt: ProcessedAttempt): NotifiedAttempt => ({
   finishedAtNs: attempt.finishedAtNs,
   outcome: attempt.success ? 'success' : 'failed',
   output: textOf(attempt.output),
+  ...(attempt.ending && { ending: attempt.ending }),
   executions: [],
 });
 

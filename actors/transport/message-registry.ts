@@ -356,6 +356,7 @@ export const messageRows: readonly MessageRow[] = [
     startedAtNs: long(),
     finishedAtNs: long(),
     droppedBytes: optional(count()),
+    ending: later(ending),
   }),
   toDispatcher(51, 'processed', { id: text(), output: bytes, failedProcessor: optional(text()) }),
 

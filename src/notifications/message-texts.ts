@@ -4,8 +4,8 @@ import type { JobRecord } from '../state/jobs/records.ts';
 import { shorten } from '../state/problems/causes.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { maskPasswords } from '../state/secrets/masked-command.ts';
-import { ownOutputOf } from './failure-reason.ts';
 import type { JobList, Notification, NotifiedAttempt } from './notification.ts';
+import { ownOutputOf } from './notification.ts';
 import { pageOfProblem } from './problem-titles.ts';
 import { dkronSubjectPrefix } from './settings.ts';
 

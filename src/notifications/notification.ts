@@ -92,3 +92,15 @@ export interface JobList {
   readonly page?: string;
   readonly pages?: readonly string[];
 }
+
+/** Returns the output of the job itself, without the error with which the output of a failed attempt begins. */
+export function ownOutputOf({
+  output,
+  outcome,
+  ending,
+}: Pick<NotifiedAttempt, 'outcome' | 'output' | 'ending'>): string {
+  const error = outcome === 'success' ? '' : (ending?.error ?? '');
+  if (error === '' || !output.startsWith(error)) return output;
+  const errorEnd = output.indexOf('\n', error.length);
+  return errorEnd < 0 ? '' : output.slice(errorEnd + 1);
+}

@@ -3,13 +3,13 @@ import { onNodeOf } from '../state/inbound/records.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure, shorten } from '../state/problems/causes.ts';
 import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
+import { unknownEnding } from '../state/runs/attempts/endings.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import { isReplacement } from '../state/runs/reasons/reasons.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { describeFailure } from './ending-texts.ts';
-import { endingOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { Notification, NotifiedAttempt } from './notification.ts';
 import { pageOfProblem, titleOfCause } from './problem-titles.ts';
@@ -77,7 +77,7 @@ export function failureNotification(
 ): Notification {
   const { job, node, output, outcome } = run;
   // If the run has only failed because it didn't start on all nodes, it has no failed attempt.
-  const ending = outcome === 'success' ? undefined : endingOf(run);
+  const ending = outcome === 'success' ? undefined : (run.ending ?? unknownEnding);
   const cause = ending && causeOfFailure(job, node, ending);
   const whole = ending === undefined ? '' : describeFailure(ending);
   const { count = 0, named = [] } = others ?? {};

@@ -31,7 +31,6 @@ import { type Message, refuse, SendRefused } from './outbox.ts';
 import { originOf, type Senders } from './senders.ts';
 import type { MailAccount, NotificationSettings, SlackTeam } from './settings.ts';
 import { type TemplateData, TemplateError } from './template.ts';
-import { withCurrentIncidentId } from './webhook-recipes.ts';
 
 const words: Readonly<Record<ReportedEvent, string>> = {
   failure: 'Failed',
@@ -139,8 +138,7 @@ function createWebhookRequest(
   areLinksRejected = false,
 ): HttpMessage {
   const data = alertData(notification, context, areLinksRejected);
-  const templates = { ...webhook, url: withCurrentIncidentId(webhook.url), body: withCurrentIncidentId(webhook.body) };
-  const request = fillWebhook(templates, data, context.webhooks.secretOf);
+  const request = fillWebhook(webhook, data, context.webhooks.secretOf);
   return webhook.body === '' ? { ...request, body: defaultBody(notification, context) } : request;
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
-import { plainEnding } from '../state/runs/attempts/endings.ts';
+import { unknownEnding } from '../state/runs/attempts/endings.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
 import { findAttemptById } from '../state/runs/history/stored-outcomes.ts';
 import type { AttemptRecord } from '../state/runs/records.ts';
@@ -36,7 +36,7 @@ export interface JobGroup {
   readonly jobs: GroupedJob[];
 }
 
-type Sources = Pick<StateReads, 'get' | 'scan' | 'run' | 'outputPart'>;
+type Sources = Pick<StateReads, 'get' | 'scan' | 'run'>;
 
 /** Number of jobs whose attempts are read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 10;
@@ -57,7 +57,7 @@ export function* groupByProblem(state: Sources, all: readonly TroubledJob[]): Ti
     const record = status === 'missed' ? undefined : findAttemptById(state, { job: name, dueMs }, true);
     const problem = problems.get(job);
     const { key, title } =
-      problem === undefined ? describeRun(state, job, record) : { key: problem.id, title: titleIn(status, problem) };
+      problem === undefined ? describeRun(job, record) : { key: problem.id, title: titleIn(status, problem) };
     const error = title?.slice(0, MAX_ERROR_CHARACTERS) ?? null;
     const group = groups.get(`${status} ${key}`) ?? { status, problem: problem?.id ?? null, error, jobs: [] };
     groups.set(`${status} ${key}`, group);
@@ -133,7 +133,6 @@ function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, 
 
 /** Names a run that belongs to no stored problem. Runs with the same key are listed together. */
 function describeRun(
-  state: Sources,
   { job, status, reason }: TroubledJob,
   record: AttemptRecord | undefined,
 ): { readonly key: string; readonly title: string | null } {
@@ -142,7 +141,7 @@ function describeRun(
     return { key: title, title };
   }
   if (record === undefined) return { key: '', title: null };
-  const ending = readFailure(state, record) ?? plainEnding({ code: 'error', value: '' });
+  const ending = readFailure(record) ?? unknownEnding;
   const cause = causeOfFailure(job, record.node, ending);
   return cause.key === '' ? { key: job, title: 'Failed' } : { key: groupOf(cause), title: titleOfCause(cause) };
 }

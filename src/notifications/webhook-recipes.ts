@@ -26,8 +26,7 @@ export function serviceOf({ url, body }: Pick<NamedWebhook, 'url' | 'body'>): st
   // Its successor accepts the same body.
   if (callsOpsgenie(url)) return 'Opsgenie';
   const fixedPartsOf = (template: string): readonly string[] => template.split(/\$\{(?:secret|target)\}/);
-  const isMadeFrom = (one: WebhookRecipe): boolean =>
-    fixedPartsOf(one.body).every((part) => withCurrentIncidentId(body).includes(part));
+  const isMadeFrom = (one: WebhookRecipe): boolean => fixedPartsOf(one.body).every((part) => body.includes(part));
   return webhookRecipes.find(isMadeFrom)?.service ?? '';
 }
 
@@ -63,13 +62,6 @@ const incidentId = (characters: number, format: 'json' | 'urlquery'): string => 
     `{{else}}{{printf "${name}:%s" .JobName .Event | ${format}}}{{end}}`
   );
 };
-
-/** The recipes until release 0.8 opened one incident for a missed deadline, and resolved another one. They are still stored. */
-export const withCurrentIncidentId = (template: string): string =>
-  template.replaceAll(
-    '{{if eq .Event "failure" "recovery" "success"}}{{printf "carillon-',
-    '{{if .EndsWithSuccess}}{{printf "carillon-',
-  );
 
 /** Jira Service Management has taken over the API of Opsgenie. */
 const alertApiAt = (baseUrl: string) => ({

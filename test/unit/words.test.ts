@@ -25,7 +25,6 @@ const fixedTexts: Readonly<Record<string, RegExp>> = {
   'src/executors/plugins/dkron/processor.ts': /^Execution$/,
   'src/executors/shell/attempt.ts': /^execution time exceeding/,
   'src/notifications/notifications.ts': /^\nExecution group: $/,
-  'src/state/conversion/abandon-runs.ts': /^execution lost: /,
   'src/state/conversion/previous-reasons.ts': /./,
   'src/state/machine/ledger.ts': /^more executions run/,
   'src/state/outputs/outputs.ts': /^grpc: /,

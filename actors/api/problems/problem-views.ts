@@ -19,7 +19,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { findUndonePlan, lastUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { isAnyKeyRepeated } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import type { AttemptRecord, Run } from '../../../src/state/runs/records.ts';
+import type { Run } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -71,10 +71,7 @@ export function withUndoneKey<Job extends AffectedJob>(state: StateReads, affect
   if (failed !== undefined && findUndonePlan(state, job, failed) !== undefined) return affected;
   const [undone] = lastUndonePlans(state, job, 1);
   const run = undone?.runStamp === undefined ? undefined : state.get('runs', keyOfRun(job, undone.runStamp));
-  const reads = {
-    output: (one: AttemptRecord) => state.output(one),
-    attemptsOfRun: (one: Run) => state.attemptsByRun(one),
-  };
+  const reads = { attemptsOfRun: (one: Run) => state.attemptsByRun(one) };
   return { ...affected, latest: run === undefined ? null : troubleOfFailure(reads, run).evidence };
 }
 

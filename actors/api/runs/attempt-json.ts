@@ -182,7 +182,7 @@ export function recentAttempts(
       usual_ms: isRunning ? usual(record.job) : undefined,
       owner: isRunning ? state.listedJob(record.job)?.owner || undefined : undefined,
       ...resultJson(record),
-      ...failureJson(state, record),
+      ...failureJson(record),
       node_removed: (record.state.type === 'lost' && isRemovedNode(services.cluster, record.node)) || undefined,
       next_attempt: nextAttempt(record),
       repeated_by: repetitionOf?.(record.scheduledAtMs, record.runStamp),

@@ -21,8 +21,8 @@ import type { listedJobSchema } from '../jobs/job-schemas.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 
 /** Returns the texts that explain why an attempt failed. They are shortened, and omitted if they are empty. */
-export function failureJson(state: Pick<StateReads, 'outputPart'>, attempt: AttemptRecord) {
-  const failure = readFailure(state, attempt);
+export function failureJson(attempt: AttemptRecord) {
+  const failure = readFailure(attempt);
   if (failure === null) return {};
   const { error, line } = failure;
   const ending = endingJson(failure);

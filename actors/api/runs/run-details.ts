@@ -185,7 +185,7 @@ export function runWithOutputJson(
 }
 
 function exitCodeOf({ state }: RunReads, attempt: AttemptRecord): number | undefined {
-  const ending = attempt.ending ?? readFailure(state, attempt);
+  const ending = attempt.ending ?? readFailure(attempt);
   if (ending !== null) return ending.code === 'exit' ? Number(ending.value) : undefined;
   const runsProgram = configKeys.get(state.job(attempt.job)?.executor ?? '')?.includes('success_codes') === true;
   return runsProgram && attempt.state.result === 'success' ? 0 : undefined;

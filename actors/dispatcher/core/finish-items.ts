@@ -2,7 +2,7 @@ import { joinTail } from '../../../src/common/tail-buffer.ts';
 import { type Now, nodeOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../src/common/units.ts';
 import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
-import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
+import { endingAfterProcessors } from '../../../src/state/outputs/explain-ending.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import {
   closingLine,
@@ -13,7 +13,6 @@ import {
 } from '../../../src/state/outputs/outputs.ts';
 import { quotableOutput, relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import { detailsOf } from '../../../src/state/runs/attempts/attempt-result.ts';
-import type { Ending } from '../../../src/state/runs/attempts/endings.ts';
 import { deadKeeperKey, plainEnding } from '../../../src/state/runs/attempts/endings.ts';
 import type { FinishedWork, WrittenOutput } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
@@ -74,19 +73,6 @@ export function createFinishItem(
 export function withFailedProcessor(item: FinishItem, finished: FinishedWork, failedProcessor: string): FinishItem {
   const ending = endingAfterProcessors(item.job, finished, new Uint8Array(0));
   return { ...item, ...detailsOf({ ending, failedProcessor }) };
-}
-
-/** A processor may have removed lines that must not be stored, so the ending only quotes what is left. */
-function endingAfterProcessors(job: string, { ending, success }: FinishedWork, output: Uint8Array): Ending | undefined {
-  if (ending === undefined || success) return ending;
-  const errorLine = encodeText(`${ending.error}\n`);
-  const hasError = Buffer.compare(output.subarray(0, errorLine.length), errorLine) === 0;
-  const isHarmless = hasError || ending.code === 'exit' || ending.code === 'signal';
-  return explainEnding(ending, {
-    job,
-    error: isHarmless ? ending.error : '',
-    output: output.subarray(hasError ? errorLine.length : 0),
-  });
 }
 
 /**

@@ -11,10 +11,10 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
-import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
 import { isForPeople, showsEvent } from '../../../src/notifications/named-webhooks.ts';
 import type { Notification, NotifiedAttempt } from '../../../src/notifications/notification.ts';
+import { ownOutputOf } from '../../../src/notifications/notification.ts';
 import {
   cpuNotification,
   failureNotification,
@@ -393,7 +393,7 @@ export class NotifierCore {
 
   #runOf(record: AttemptRecord, attempts: readonly AttemptRecord[]): NotifiedAttempt {
     const output = this.#options.reads.output(record);
-    const ending = readFailure({ outputPart: (_, start, end) => output.subarray(start, end) }, record);
+    const ending = readFailure(record);
     const run = withOutput(record, output, attempts);
     return ending ? withFields(run, { ending }) : run;
   }
@@ -737,7 +737,7 @@ function describeInput(run: Run | undefined, reads: NotifierReads): readonly str
  * output.
  */
 function goneRun(change: Ended): NotifiedAttempt {
-  const { output, measured } = change.ephemeral ?? {};
+  const { output, measured, ending } = change.ephemeral ?? {};
   const text = output === undefined ? '' : outputText(output);
-  return soleAttempt({ ...change, output: text, ...(measured === undefined ? {} : { measured }) });
+  return soleAttempt({ ...change, output: text, ...(measured && { measured }), ...(ending && { ending }) });
 }

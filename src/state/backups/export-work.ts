@@ -1,5 +1,4 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import { previousDeliveriesOf } from '../conversion/previous-deliveries.ts';
 import { deliveryKey } from '../inbound/deliveries.ts';
 import type { Delivery } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -30,7 +29,6 @@ export function* deliveriesOf(snapshot: StoredTables, job: JobName): Generator<B
     delivery: { id, keys, work, runStamp, bodyBytes, state: 'settled' },
     body: snapshot.get('deliveryBodies', id) ?? new Uint8Array(0),
   });
-  for (const previous of previousDeliveriesOf(snapshot, job)) yield withBody(previous);
   const jobId = snapshot.get('jobIds', job) ?? '';
   if (snapshot.get('deliveryTotals', jobId) === undefined) return;
   for (const stored of snapshot.list('deliveries', deliveryKey(jobId)))

@@ -2,13 +2,14 @@ import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { applyFinish } from '../runs/attempts/end-attempt.ts';
+import { plainEnding } from '../runs/attempts/endings.ts';
 import { noRetry } from '../runs/launch/launch-rules.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { dropUnplaced } from '../runs/waiting/apply-assign.ts';
 
-const lostOutput = new TextEncoder().encode(
-  'execution lost: it was launched by an earlier release, shortly before an upgrade\n',
-);
+const loss = 'it was launched by an earlier release, shortly before an upgrade';
+const ending = plainEnding({ code: 'lost', value: loss }, `attempt lost: ${loss}`);
+const output = new TextEncoder().encode(`${ending.error}\n`);
 
 /**
  * Called for entries that a release before the previous one has left in the log. That release may have started other runs
@@ -25,7 +26,7 @@ export function abandonRuns(ledger: Ledger, out: Change[], first: number): void 
       const times = { startedAtNs: assignedAtNs, finishedAtNs: assignedAtNs, retryAtMs: noRetry };
       applyFinish(
         ledger,
-        { nowNs, items: [{ job, stamp, node, ...times, outcome: 'lost', output: lostOutput, droppedBytes: 0 }] },
+        { nowNs, items: [{ job, stamp, node, ...times, outcome: 'lost', output, ending, droppedBytes: 0 }] },
         out,
       );
     } else if (change?.type === 'workOpened' && ledger.work(change.work.job, change.work.stamp) !== undefined)

@@ -22,7 +22,10 @@ import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
 import { withPurpose } from './convert-runs.ts';
 import { moveUndonePlans } from './move-undone-plans.ts';
+import { convertDeliveries } from './previous-deliveries.ts';
+import { storeEndings } from './previous-endings.ts';
 import { waitsForOfEnds } from './previous-parent-ends.ts';
+import { upgradeStoredWebhooks } from './previous-webhooks.ts';
 
 const RELEASE_08_FORMAT = 4;
 const RELEASE_010_FORMAT = 6;
@@ -47,6 +50,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   let [jobs, records] = [0, 0];
   for (const name of names) {
     if (records >= limits.recordsPerStep) break;
+    records += storeEndings(ledger, name);
     records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
     const job = ledger.job(name);
     if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
@@ -59,12 +63,14 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     ledger.overlay.setSingle('convertedJob', name);
     jobs += 1;
   }
+  const deliveryDeletions = jobs === 0 ? convertDeliveries(store, ledger) : [];
   const lastPlan =
     jobs === 0 && !hasPlanStates
       ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep)
       : null;
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
-  const isComplete = jobs === 0 && lastPlan === null;
+  const isComplete = jobs === 0 && lastPlan === null && deliveryDeletions.length === 0;
+  if (isComplete) upgradeStoredWebhooks(ledger);
   const { tables, singles } = ledger.drain();
   const before = singles.counters ?? reader.meta();
   const timezone = before.timezone && { ...before.timezone, hasEarlierRules: true as const };
@@ -75,7 +81,11 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
   const refusals = takeRefusedEvents(ledger);
-  return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs, refusals };
+  return {
+    writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...deliveryDeletions, ...writes],
+    jobs,
+    refusals,
+  };
 }
 
 /** Returns the number of records that it has read. */

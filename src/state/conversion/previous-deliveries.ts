@@ -1,31 +1,35 @@
-import { type JobName, stamp, wallMsOf, wallNs } from '../../common/units.ts';
+import { type JobName, jobName, stamp, wallMsOf, wallNs } from '../../common/units.ts';
+import type { Store, StoreWrite } from '../../store/port.ts';
 import { stateOfWork, writeDelivery } from '../inbound/deliveries.ts';
-import type { Delivery } from '../inbound/records.ts';
+import { keyText } from '../machine/keys.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { TableReader } from '../machine/overlay.ts';
 import { forRequest } from '../runs/launch/purposes.ts';
 import { notDoneRuns } from '../runs/not-done/not-done-reads.ts';
-import { keyOfRun } from '../runs/records.ts';
+import { limits } from './conversion-step.ts';
+import { type PreviousDelivery, previousTables } from './previous-records.ts';
 
-/** Returns the deliveries that release 0.8 has stored for a job, without their states. */
-export function previousDeliveriesOf(
-  reads: Pick<TableReader, 'get' | 'scan'>,
-  job: JobName,
-): readonly Omit<Delivery, 'state'>[] {
-  const previous = reads.get('previousDeliveries', job);
-  if (previous === undefined) return [];
-  const listed = new Map(notDoneRuns(reads, job, 'limited').map(({ input, purpose }) => [input?.delivery, purpose]));
-  return previous.map((one) => {
-    const ownStamp = stamp(BigInt(one.id));
-    const stored = listed.get(one.id) ?? reads.get('runs', keyOfRun(job, one.runStamp))?.purpose;
-    const { forMs, id } = stored ?? forRequest(wallMsOf(wallNs(ownStamp)), ownStamp);
-    return { ...one, work: { forMs, id } };
-  });
+/** Moves the next lists of deliveries that release 0.8 has stored to the current tables. Returns the deletions of the lists. */
+export function convertDeliveries(store: Store, ledger: Ledger): readonly StoreWrite[] {
+  const { code, decode } = previousTables.deliveries;
+  const lists: (readonly [key: Uint8Array, deliveries: readonly PreviousDelivery[]])[] = [];
+  const range = { from: Uint8Array.of(code), to: Uint8Array.of(code + 1), limit: limits.jobsPerStep };
+  store.range(range, (key, bytes) => lists.push([key.slice(), decode(bytes)]) > 0);
+  for (const [key, deliveries] of lists) addDeliveries(ledger, jobName(keyText(key)), deliveries);
+  return lists.map(([key]) => ({ key, value: null }));
 }
 
-/** Moves these deliveries to the tables of this release. Each job does this when it first needs them. */
-export function adoptDeliveries(ledger: Ledger, job: JobName): void {
-  const previous = previousDeliveriesOf(ledger.runs.reads, job);
-  for (const one of previous) writeDelivery(ledger, job, undefined, { ...one, state: stateOfWork(ledger, job, one) });
-  if (previous.length > 0) ledger.overlay.table('previousDeliveries').delete(job);
+function addDeliveries(ledger: Ledger, job: JobName, deliveries: readonly PreviousDelivery[]): void {
+  if (ledger.job(job) === undefined) return;
+  const { runs } = ledger;
+  const listed = new Map(
+    notDoneRuns(runs.reads, job, 'limited').map(({ input, purpose }) => [input?.delivery, purpose]),
+  );
+  for (const delivery of deliveries) {
+    const { runStamp } = delivery;
+    const ownStamp = stamp(BigInt(delivery.id));
+    const stored = listed.get(delivery.id) ?? runs.get({ job, runStamp })?.purpose;
+    const { forMs, id } = stored ?? forRequest(wallMsOf(wallNs(ownStamp)), ownStamp);
+    const work = { forMs, id };
+    writeDelivery(ledger, job, undefined, { ...delivery, work, state: stateOfWork(ledger, job, { work, runStamp }) });
+  }
 }

@@ -10,7 +10,7 @@ import { SINGLES_CODE } from '../machine/tables.ts';
 const previousFormats = [2, 3, 4, 5, 6, 7, 8, PREVIOUS_STATE_FORMAT];
 
 /** The hashed tables of these releases that no longer exist. */
-const formerHashedCodes = [2, 5, 6, 7, 10, 11, 20, 51, 52, 55, 82, 104];
+const formerHashedCodes = [2, 5, 6, 7, 10, 11, 20, 51, 52, 55, 82, 104, 144];
 
 /** Number of records that are read in one slice, which takes some tens of milliseconds. */
 const RECORDS_PER_SLICE = 20_000;

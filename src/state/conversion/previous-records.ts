@@ -161,6 +161,15 @@ function decodeJobMinute(bytes: Uint8Array): MinuteStats {
   return minuteStats.read(reader.plain(), '');
 }
 
+/** `runStamp` is 0 if it arrived during a pause. */
+export const previousDelivery = record({
+  id: text(),
+  keys: listOf(text()),
+  runStamp: long<Stamp>(),
+  bodyBytes: count(),
+});
+export type PreviousDelivery = Static<typeof previousDelivery>;
+
 export interface PreviousTable<Value> {
   readonly code: number;
   readonly decode: (bytes: Uint8Array) => Value;
@@ -192,4 +201,5 @@ export const previousTables = {
   lostAttempt: previous<PreviousAttempt>(82, attemptCodec),
   days: previous(90, field(minuteStats)),
   jobStats: previous(104, field(listOf(minuteStats))),
+  deliveries: previous(144, field(listOf(previousDelivery))),
 } as const;

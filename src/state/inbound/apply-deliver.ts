@@ -1,6 +1,5 @@
 import { assertNever } from '../../common/assert.ts';
 import { type Stamp, stamp, type WallNs, wallMsOf } from '../../common/units.ts';
-import { adoptDeliveries } from '../conversion/previous-deliveries.ts';
 import { paramsOf, resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -24,7 +23,6 @@ const NO_RUN = stamp(0n);
 export function applyDeliver(ledger: Ledger, command: Deliver, out: Change[]): CommandResult {
   const job = jobOfUrl(ledger, command.secret);
   if (job?.trigger == null) return urlNotFound;
-  adoptDeliveries(ledger, job.name);
   const known = findDelivery(ledger.runs.reads, job.name, command.keys);
   return known === undefined
     ? acceptNew(ledger, job, command, out)

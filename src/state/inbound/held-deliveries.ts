@@ -1,6 +1,5 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallNs } from '../../common/units.ts';
-import { adoptDeliveries } from '../conversion/previous-deliveries.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitEndOfPause } from '../pauses/pause-rules.ts';
@@ -20,7 +19,6 @@ export function holdDelivery(
   { purpose, input }: { readonly purpose: RunPurpose; readonly input: RunInput | undefined },
 ): void {
   assert(input?.delivery !== undefined, 'only a delivery can be held');
-  adoptDeliveries(ledger, job);
   const stored = deliveryOf(ledger, job, input);
   if (stored?.state !== 'held') {
     // Release 0.8 may have forgotten a delivery whose run is still waiting.

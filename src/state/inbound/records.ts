@@ -102,11 +102,3 @@ export const deliveryTotals = record({
   releasedRun: long<Stamp>(),
 });
 export type DeliveryTotals = Static<typeof deliveryTotals>;
-
-/** A delivery as release 0.8 has stored it. `runStamp` is 0 if it arrived during a pause. */
-export const previousDelivery = record({
-  id: text(),
-  keys: listOf(text()),
-  runStamp: long<Stamp>(),
-  bodyBytes: count(),
-});

@@ -10,7 +10,7 @@ import {
   table,
   unfinishedWork,
 } from '../machine/table-row.ts';
-import { awaited, delivery, deliveryTotals, outage, pings, previousDelivery } from './records.ts';
+import { awaited, delivery, deliveryTotals, outage, pings } from './records.ts';
 
 export const inboundTables = {
   /** The secret in the URL of a heartbeat, or of a job that webhooks start. Keys: the job. */
@@ -28,8 +28,6 @@ export const inboundTables = {
   /** Keys: the permanent ID of the job. */
   deliveryTotals: table(162, fields(deliveryTotals), derivedData),
   deliveryBodies: table(145, field(bytes), inBackups),
-  /** The latest deliveries of a job, until it gets one under the rules of this release. Keys: the job. */
-  previousDeliveries: table(144, field(listOf(previousDelivery)), inBackups),
 } as const;
 
 export const inboundSingles = {

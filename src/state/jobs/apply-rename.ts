@@ -115,7 +115,6 @@ class Renaming {
     this.#moveOne(overlay.table('deletedMinutes'));
     this.#moveOne(overlay.table('parentCycles'));
     this.#moveOne(overlay.table('pings'));
-    this.#moveOne(overlay.table('previousDeliveries'));
     const firstNames = overlay.table('firstNames');
     firstNames.put(to, firstNames.get(from) ?? from);
     firstNames.delete(from);

@@ -20,10 +20,6 @@ export class OwnerChanges {
     for (const to of recipientsOfJob(after, [])) if (former.includes(to)) this.#stillNotified.add(withoutUrlPath(to));
   }
 
-  get isEmpty(): boolean {
-    return this.#formerOwners.size === 0;
-  }
-
   /** `summaries`: the daily summaries of runs, which select jobs by their owner. */
   notes(summaries: readonly { readonly name: string; readonly owner: string }[]): readonly string[] {
     const rights =

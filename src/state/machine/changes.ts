@@ -35,6 +35,7 @@ import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { JobEvent } from '../problems/job-events.ts';
 import type { Measurements } from '../runs/attempts/attempt-result.ts';
+import type { Ending } from '../runs/attempts/endings.ts';
 import type { EarlierStart } from '../runs/attempts/outside-progress.ts';
 import { parentRun } from '../runs/chains/records.ts';
 import {
@@ -299,6 +300,7 @@ export type Change =
         readonly notify: NotifyPolicy | null;
         readonly output: Uint8Array;
         readonly measured: Measurements | undefined;
+        readonly ending: Ending | undefined;
       } | null;
       readonly isReported?: true;
     }

@@ -1,6 +1,7 @@
 import type { Ending, WayOfEnding } from '../runs/attempts/endings.ts';
 import { errorGroupKey, errorText, namelessGroupKey } from './error-groups.ts';
 import { explainFailure, isFailureLine, SEARCHED_BYTES } from './failure-line.ts';
+import { encodeText } from './outputs.ts';
 import { unreachableServer } from './unreachable-servers.ts';
 
 export const limits = {
@@ -54,4 +55,21 @@ export function explainEnding({ code, value }: WayOfEnding, { job, error, output
     key,
     ...(namelessKey !== undefined && { namelessKey }),
   };
+}
+
+/** A processor may have removed lines that must not be stored or sent, so the ending only quotes what is left. */
+export function endingAfterProcessors(
+  job: string,
+  { ending, success }: { readonly ending?: Ending | undefined; readonly success: boolean },
+  output: Uint8Array,
+): Ending | undefined {
+  if (ending === undefined || success) return ending;
+  const errorLine = encodeText(`${ending.error}\n`);
+  const hasError = errorLine.every((byte, at) => output[at] === byte);
+  const isHarmless = hasError || ending.code === 'exit' || ending.code === 'signal';
+  return explainEnding(ending, {
+    job,
+    error: isHarmless ? ending.error : '',
+    output: output.subarray(hasError ? errorLine.length : 0),
+  });
 }

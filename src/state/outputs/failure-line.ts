@@ -98,9 +98,6 @@ export function explainFailure(output: string, remark?: string): ExplainedFailur
   return { line: lines[at] ?? '', context };
 }
 
-/** Returns the line that best explains a failure, or an empty string. */
-export const findFailureLine = (output: string): string => explainFailure(output).line;
-
 /** Returns the index of the line that best explains the failure, or -1 if there are no lines. */
 function findLine(lines: readonly string[], indented: readonly string[]): number {
   const isRemark = (line: string, at: number): boolean =>

@@ -4,8 +4,7 @@ import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
-import type { Ending } from '../runs/attempts/endings.ts';
-import { plainEnding } from '../runs/attempts/endings.ts';
+import { unknownEnding } from '../runs/attempts/endings.ts';
 import { hostOf } from '../runs/calls/hosts.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
@@ -58,31 +57,27 @@ export const noEvidence = {
   reason: null,
 } as const;
 
-const noEnding = plainEnding({ code: 'error', value: '' });
-
 /** Number of further nodes whose errors are stored with a failed run. */
 export const NAMED_NODES = 10;
 
-type RunReads = Pick<RunLedger, 'output' | 'attemptsOfRun'>;
-
-function endingOf(runs: RunReads, attempt: AttemptRecord): Ending | null {
-  const outputPart = (one: AttemptRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
-  return readFailure({ outputPart }, attempt);
-}
-
 /** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
-export function failureOfAttempt(runs: RunReads, job: JobName, attempt: AttemptRecord) {
-  const ending = endingOf(runs, attempt) ?? noEnding;
+export function failureOfAttempt(job: JobName, attempt: AttemptRecord) {
+  const ending = readFailure(attempt) ?? unknownEnding;
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
 
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
-export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
+export function troubleOfFailure(
+  runs: Pick<RunLedger, 'attemptsOfRun'>,
+  run: Run,
+  filed?: ProblemCause,
+  job = run.job,
+): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const executions = runs.attemptsOfRun(run);
   const attempts = lastAttempts(executions);
   const unsuccessful = attempts.filter((one) => !hasSucceeded(one) && one.state.result !== 'running');
-  const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(runs, job, one).cause;
+  const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(job, one).cause;
   const own = unsuccessful.filter(({ stop }) => stop === null);
   const typical = filed && own.findLast((one) => groupOf(causeOfAttempt(one)) === groupOf(filed));
   // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
@@ -93,8 +88,8 @@ export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause,
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
   const sinceMs = executions[0] === undefined ? atMs : wallMsOf(executions[0].startedAtNs);
-  const failure = last && endingOf(runs, last);
-  const ending = failure ?? noEnding;
+  const failure = last && readFailure(last);
+  const ending = failure ?? unknownEnding;
   const { code, value, error, line, context } = ending;
   const { node = nodeName(''), attempt = 0 } = last ?? {};
   const cause =

@@ -1,18 +1,11 @@
-import { previousEnding } from '../conversion/previous-endings.ts';
-import type { StateReads } from '../machine/state-reader.ts';
-import { firstResultOf } from '../runs/attempts/attempt-state.ts';
-import type { Ending } from '../runs/attempts/endings.ts';
+import { type Ending, unknownEnding } from '../runs/attempts/endings.ts';
 import type { AttemptRecord } from '../runs/records.ts';
 import { hasSucceeded } from '../runs/results/run-results.ts';
 
 /** Returns how an attempt has failed. Null if it is running, or has succeeded. */
-export function readFailure(state: Pick<StateReads, 'outputPart'>, attempt: AttemptRecord): Ending | null {
+export function readFailure(attempt: AttemptRecord): Ending | null {
   if (attempt.state.result === 'running' || hasSucceeded(attempt)) return null;
-  const ending =
-    attempt.ending ??
-    previousEnding({ ...attempt, outcome: firstResultOf(attempt) }, (start, end) =>
-      state.outputPart(attempt, start, end),
-    );
+  const { ending = unknownEnding } = attempt;
   // The stored sentence says that the attempt may still be running.
   const value = 'its node later reported that it failed';
   return attempt.state.type === 'corrected' && ending.code === 'lost'

@@ -172,7 +172,6 @@ export const finishFields = record({
   nowNs: wallNs,
   items: listOf(finishItem),
 });
-export type Finish = Static<typeof finishFields>;
 
 export const pruneItem = record({
   job,

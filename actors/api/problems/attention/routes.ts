@@ -149,7 +149,7 @@ function errorOf(state: StateReads, { job, runStamp }: NotDoneRun): string | und
     runStamp === undefined
       ? undefined
       : state.run({ job, runStamp })?.executions.findLast((one) => !hasSucceeded(one) && one.stop === null);
-  const failure = attempt && readFailure(state, attempt);
+  const failure = attempt && readFailure(attempt);
   return failure ? describeFailure(failure) : undefined;
 }
 

@@ -181,7 +181,7 @@ function runJson({ state }: Reads, run: Run): Partial<ShownStep> {
       : state.attemptsByRun(run);
   const attempts = lastAttempts(stored.filter(({ wiped }) => !wiped));
   const attempt = attempts.find((one) => !hasSucceeded(one)) ?? attempts[0];
-  const failure = attempt && failureJson(state, attempt);
+  const failure = attempt && failureJson(attempt);
   return {
     run: runId(run.runStamp),
     ended_at: run.result === null ? undefined : timeOf(run.endedAtMs),

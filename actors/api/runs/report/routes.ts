@@ -249,7 +249,7 @@ function* runsJson(
       node: record.node || undefined,
       params: withDates(record).input?.params,
       duration_ms: durationMs(record),
-      ...failureJson(state, record),
+      ...failureJson(record),
     };
     const requested = record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null;
     const text = status === 'stopped' && record?.stoppedBy !== undefined ? `stopped by ${record.stoppedBy}` : reason;

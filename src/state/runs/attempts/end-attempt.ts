@@ -188,6 +188,7 @@ function finish(ledger: Ledger, record: AttemptRecord, item: AttemptReport, nowN
           notify: job.notify,
           output: quotedOutputOf(item),
           measured: item.measured,
+          ending: item.ending,
         }
       : null,
     ...(hasNotificationFor(job.notify, 'output') || hasRunAlarm(job.notify) ? { isReported: true } : {}),

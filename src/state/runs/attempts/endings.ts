@@ -76,6 +76,8 @@ export const plainEnding = ({ code, value }: WayOfEnding, error = ''): Ending =>
   key: '',
 });
 
+export const unknownEnding = plainEnding({ code: 'error', value: '' });
+
 export const timeLimitOf = (limitNs: bigint): WayOfEnding => ({
   code: 'time_limit',
   value: String(limitNs / 1_000_000n),

@@ -41,6 +41,10 @@ export const isPoll = ({ executorConfig }: JobDefinition): boolean => executorCo
 
 type Jobs = { readonly job: (name: JobName) => JobRecord | undefined };
 
+/** Returns the existing jobs after which this one runs. */
+export const parentRecordsOf = (jobs: Jobs, job: Follower): readonly JobRecord[] =>
+  parentsOf(job).flatMap((name) => jobs.job(jobName(name)) ?? []);
+
 /** Returns the existing jobs that run after this one. */
 export const childrenOf = (jobs: Jobs, { name, dependentJobs }: JobRecord): readonly JobRecord[] =>
   // Clients can send any names in `dependent_jobs`.

@@ -1,19 +1,11 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { awaitsAll, lineOf } from '../chains/after.ts';
+import { awaitsAll, lineOf, parentRecordsOf } from '../chains/after.ts';
 import { currentGapMs, forDueTime } from '../launch/purposes.ts';
 import { findNotDone } from '../not-done/not-done-reads.ts';
 import { type Period, timesIn } from '../report/due-times.ts';
-import {
-  createdMsOf,
-  dueFatesOf,
-  excusedCycles,
-  type FateReads,
-  nextDueMsOf,
-  parentJobsOf,
-  timesAfterPauses,
-} from './owed-times.ts';
+import { createdMsOf, dueFatesOf, excusedCycles, type FateReads, nextDueMsOf, timesAfterPauses } from './owed-times.ts';
 
 /** What a job had to do in a period. */
 type Expectation =
@@ -107,7 +99,7 @@ class Expectations {
   }
 
   #ofParents(job: JobRecord, period: Period): Expectation {
-    const parents = parentJobsOf(this.#reads, job);
+    const parents = parentRecordsOf(this.#reads.state, job);
     if (job.after?.on === 'failure' && !haveFailed(job, parents, period.fromMs)) return NOTHING;
     const scheduled = parents.map((parent) => this.of(parent, period)).filter(({ type }) => type !== 'unscheduled');
     if (scheduled.length === 0) return { type: 'unscheduled' };

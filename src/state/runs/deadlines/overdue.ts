@@ -4,20 +4,12 @@ import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
-import { awaitsAll, lineOf } from '../chains/after.ts';
+import { awaitsAll, lineOf, parentRecordsOf } from '../chains/after.ts';
 import { currentGapMs } from '../launch/purposes.ts';
 import { firstAfter, type Period } from '../report/due-times.ts';
 import { releasedMsOf } from '../timing/held-work.ts';
 import { hasExpired } from '../timing/period.ts';
-import {
-  createdMsOf,
-  dueFatesOf,
-  excusedCycles,
-  type FateReads,
-  nextDueMsOf,
-  parentJobsOf,
-  type Times,
-} from './owed-times.ts';
+import { createdMsOf, dueFatesOf, excusedCycles, type FateReads, nextDueMsOf, type Times } from './owed-times.ts';
 
 /** What was expected of a job since its last success. */
 interface Demand {
@@ -91,7 +83,7 @@ function ofSchedule(reads: FateReads, job: JobRecord, period: Period, isAncestor
 }
 
 function ofChild(reads: FateReads, job: JobRecord, period: Period, demandOf: (name: JobName) => Demand): Demand {
-  const parents = parentJobsOf(reads, job);
+  const parents = parentRecordsOf(reads.state, job);
   const demands = parents.map(({ name }) => demandOf(name));
   const times = demands.map(({ firstMs }) => firstMs);
   if (times.length === 0) return { firstMs: period.fromMs, excused: [] };

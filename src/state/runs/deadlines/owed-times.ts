@@ -1,11 +1,10 @@
-import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
+import { stampOfText, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { zoneSinceMs } from '../../settings/records.ts';
-import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type DueRange, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
@@ -118,6 +117,3 @@ export function createdMsOf({ state }: FateReads, job: JobRecord): WallMs {
   const created = stampOfText(state.get('jobIds', job.name) ?? '');
   return wallMs(Math.min(job.effectiveFromMs, created === null ? Number.POSITIVE_INFINITY : wallMsOf(wallNs(created))));
 }
-
-export const parentJobsOf = ({ state }: FateReads, job: JobRecord): readonly JobRecord[] =>
-  parentsOf(job).flatMap((name) => state.job(jobName(name)) ?? []);

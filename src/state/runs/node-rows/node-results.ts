@@ -46,7 +46,7 @@ export function withResult(
   const nowMs = wallMsOf(ledger.lastStampNs);
   if (hasSucceeded(attempt)) return isBesideUndoneWork(ledger, run) ? null : afterSuccess(row, ended, nowMs);
   if (attempt.stop !== null) return null;
-  const { cause, line } = failureOfAttempt(ledger.runs, job, attempt);
+  const { cause, line } = failureOfAttempt(job, attempt);
   // A host that fails and then dies still has its error.
   if (isFailing(row) && kindOf(cause) !== 'failure') return row;
   const before = row.failuresInRow > 0 ? row.lastFailure : null;

@@ -7,7 +7,6 @@ import {
   wallMsOf,
   wallMsOfInstant,
 } from '../../../common/units.ts';
-import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -41,7 +40,6 @@ const interrupted = (hasStarted: boolean) =>
 export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   const { overlay, runs } = ledger;
   const jobId = ledger.idOf(job.name);
-  adoptDeliveries(ledger, job.name);
   const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted, 'limited')];
   // The undo finds the job blocked again if the saved work says so.
   const blocked =

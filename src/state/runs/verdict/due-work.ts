@@ -1,4 +1,4 @@
-import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import { type JobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { catchupOf } from '../../inbound/grace.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
@@ -13,7 +13,7 @@ import { intervalMsOf } from '../../schedules/anchors.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
 import { findRange } from '../../schedules/time-range.ts';
 import { zoneSinceMs } from '../../settings/records.ts';
-import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
+import { awaitsAll, parentRecordsOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { currentGapMs, purposeOf } from '../launch/purposes.ts';
@@ -86,9 +86,6 @@ export function firstUnlaunchedTime(
   const recordedMs = Math.max(job.highWaterMs, job.excusedUntilMs, job.lastDone?.forMs ?? 0);
   return firstAfter(Math.max(recordedMs, job.effectiveFromMs, job.movedUntilMs, startsMs));
 }
-
-export const parentRecordsOf = (reads: VerdictReads, job: JobRecord): readonly JobRecord[] =>
-  parentsOf(job).flatMap((name) => reads.job(jobName(name)) ?? []);
 
 function dueTimeOfStep(reads: VerdictReads, job: JobRecord): number {
   const times = parentRecordsOf(reads, job).flatMap((parent) => [

@@ -5,7 +5,7 @@ import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { runsAfterPause } from '../../pauses/run-after-pause.ts';
-import { awaitsAll } from '../chains/after.ts';
+import { awaitsAll, parentRecordsOf } from '../chains/after.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
 import type { NodeRow } from '../node-rows/records.ts';
 import { isFailing } from '../node-rows/spread.ts';
@@ -16,14 +16,7 @@ import { lastUndonePlans } from '../not-done/undone-plans.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
 import { isStop } from '../reasons/reasons.ts';
 import { keyOfRun, type Run } from '../records.ts';
-import {
-  type DueWork,
-  findDueWork,
-  firstUnlaunchedTime,
-  isNodeExpected,
-  parentRecordsOf,
-  type VerdictReads,
-} from './due-work.ts';
+import { type DueWork, findDueWork, firstUnlaunchedTime, isNodeExpected, type VerdictReads } from './due-work.ts';
 import type { Verdict, VerdictState } from './verdict-states.ts';
 
 /* Reads what is known about the work of a job, or of one of the nodes that share its runs. */

@@ -19,6 +19,7 @@ import { pluginFailureGauge, withheldOutput } from '../../../../src/state/output
 import type { Problem } from '../../../../src/state/problems/records.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { sendingOptions } from '../../../support/fakes/sending.ts';
+import { endingOfOutput } from '../../../support/state/endings.ts';
 
 const bytes = (content: string): Uint8Array => Buffer.from(content);
 const text = (content: Uint8Array): string => Buffer.from(content).toString();
@@ -86,6 +87,17 @@ describe('the output of a run', () => {
     const harness = startActor({ a: new Appending('A'), b: new Appending('B'), Z: new Appending('Z') });
     harness.deliver(command(1, { b: {}, a: {}, Z: {} }));
     expect(answers(harness)).toEqual([[idOf(1), 'hi\nZAB']]);
+  });
+
+  it('the reason of a failure only quotes what the earlier processors have left of the output', () => {
+    const [first, last] = [new Appending(''), new Appending('')];
+    const hiding: Processor = { process: (_attempt, _config, done) => done(bytes('exit status 1\nERROR: hidden\n')) };
+    const output = 'exit status 1\nERROR: wrong password hunter2\n';
+    const failure = { success: false, output: bytes(output), ending: endingOfOutput(output) };
+    startActor({ first, hiding, last }).deliver({ ...command(1, { first: {}, hiding: {}, last: {} }), ...failure });
+    expect(first.calls[0]?.execution.ending?.line).toBe('ERROR: wrong password hunter2');
+    expect(last.calls[0]?.execution.ending).toMatchObject({ code: 'exit', value: '1', line: 'ERROR: hidden' });
+    expect(JSON.stringify(last.calls[0]?.execution.ending)).not.toContain('hunter2');
   });
 
   it('processors get the output with their config from the job, and the name of this node', () => {

@@ -8,12 +8,14 @@ import { type AttemptId, jobName, nodeName, stamp, wallMs, wallNs } from '../../
 import { sendFluent } from '../../../../src/notifications/fluent.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { RecordingSenders, sendingOptions } from '../../../support/fakes/sending.ts';
+import { endingOfOutput } from '../../../support/state/endings.ts';
 
 const failed: ProcessedAttempt = {
   id: '1795244843641123576-n0' as AttemptId,
   job: jobName('job1'),
   success: false,
   output: Buffer.from('exit status 1\n<no>\n'),
+  ending: endingOfOutput('exit status 1\n<no>\n'),
   node: nodeName('n0'),
   runStamp: stamp(1_795_244_843_641_123_576n),
   attempt: 1,

@@ -17,10 +17,12 @@ import {
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { noNode } from '../../../../src/state/inbound/records.ts';
+import { plainEnding } from '../../../../src/state/runs/attempts/endings.ts';
 import { shownFailure, UNEXPECTED_STATUS } from '../../../../src/state/runs/explanations/shown-failure.ts';
 import { because } from '../../../../src/state/runs/reasons/reasons.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
+import { endingOfOutput } from '../../../support/state/endings.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
 const at = (time: string) => wallMs(Date.parse(`2026-12-24T${time}Z`));
@@ -39,9 +41,14 @@ const run: NotifiedAttempt = {
   finishedAtNs: wallNsOf(at('01:14:07')),
   outcome: 'failed',
   output: 'exit status 3\ncopying\ndisk full\n',
+  ending: endingOfOutput('exit status 3\ncopying\ndisk full\n'),
 };
-const success: NotifiedAttempt = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
-const lost: NotifiedAttempt = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };
+const success: NotifiedAttempt = { ...run, ending: undefined, attempt: 1, outcome: 'success', output: '12 files\n' };
+const loss = plainEnding(
+  { code: 'lost', value: 'its node stopped responding' },
+  'attempt lost: its node stopped responding',
+);
+const lost: NotifiedAttempt = { ...run, outcome: 'lost', output: loss.error, ending: loss };
 const open: NotifiedAttempt = { ...success, outcome: 'running', finishedAtNs: wallNsOf(wallMs(0)), output: '' };
 const skipped = {
   job,

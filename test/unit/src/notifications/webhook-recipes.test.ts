@@ -13,6 +13,7 @@ import {
 import { createMessages, findWebhookProblem } from '../../../../src/notifications/outgoing-messages.ts';
 import { senders } from '../../../../src/notifications/senders.ts';
 import { type WebhookRecipe, webhookRecipes } from '../../../../src/notifications/webhook-recipes.ts';
+import { upgradeWebhook } from '../../../../src/state/conversion/previous-webhooks.ts';
 
 interface Received {
   readonly path: string;
@@ -267,7 +268,9 @@ describe('the recipes for webhooks', () => {
         runNotification('recovery', backup),
         runNotification('success', backup),
       ];
-      for (const stored of [recipe, { ...recipe, url: released(recipe.url), body: released(recipe.body) }]) {
+      const former = { name, headers: [], accepted: '', url: released(recipe.url), body: released(recipe.body) };
+      const { url, body } = upgradeWebhook(former);
+      for (const stored of [recipe, { ...recipe, url, body }]) {
         for (const event of [...ofJob, skipped, runNotification('start', backup)]) await send(stored, event, '');
         const ids = received
           .splice(0)

@@ -5,6 +5,7 @@ import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/com
 import { compareTitles, mailTexts } from '../../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedAttempt } from '../../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../../src/notifications/notifications.ts';
+import { endingOfOutput } from '../../../../support/state/endings.ts';
 
 const ann = { type: 'mail', to: 'ann@b.c' } as const;
 const chat = { type: 'slackWebhook', url: 'http://chat/x' } as const;
@@ -32,7 +33,8 @@ beforeEach(() => {
 
 function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedAttempt {
   const ended = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome, node };
-  return { ...ended, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, output, executions: [ended] };
+  const result = outcome === 'failed' ? { output, ending: endingOfOutput(output) } : { output };
+  return { ...ended, ...result, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, executions: [ended] };
 }
 
 const failed = (name: string, line = 'database is down'): Notification =>

@@ -153,18 +153,14 @@ describe('a restore into an empty cluster', () => {
     rows: Readonly<Record<Name, { readonly backup: { readonly isIncluded: boolean } }>>,
   ) => (Object.keys(rows) as Name[]).filter((name) => rows[name].backup.isIncluded);
 
-  // A restore converts the deliveries of release 0.8, which deliveries.test.ts checks. Only an upgrade fills
-  // `parentCycles`, so nights.slow.test.ts checks that.
-  it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries' && table !== 'parentCycles'))(
-    'brings back the table %s',
-    (table) => {
-      const comparable = ({ reader }: StateHarness) =>
-        reader.list(table).map((value) => withoutTimeOfRestore(table, value));
-      expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
-      // No job becomes due in the meantime.
-      expect(comparable(restore(emptyCluster(wallMs(T0 + 60_001))))).toEqual(comparable(original));
-    },
-  );
+  // Only an upgrade fills `parentCycles`, so nights.slow.test.ts checks that.
+  it.each(backedUp<Table>(tables).filter((table) => table !== 'parentCycles'))('brings back the table %s', (table) => {
+    const comparable = ({ reader }: StateHarness) =>
+      reader.list(table).map((value) => withoutTimeOfRestore(table, value));
+    expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
+    // No job becomes due in the meantime.
+    expect(comparable(restore(emptyCluster(wallMs(T0 + 60_001))))).toEqual(comparable(original));
+  });
 
   it.each(backedUp<Single>(singles))('brings back the record %s', (name) => {
     const comparable = ({ reader }: StateHarness) =>

@@ -1,8 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { jobName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { pooledText } from '../../../../../src/encoding/msgpack.ts';
+import { listOf } from '../../../../../src/encoding/shapes.ts';
+import { previousDelivery, previousTables } from '../../../../../src/state/conversion/previous-records.ts';
 import { limits } from '../../../../../src/state/inbound/deliveries.ts';
-import { tableKey } from '../../../../../src/state/machine/keys.ts';
-import { tables } from '../../../../../src/state/machine/tables.ts';
+import { singleKey } from '../../../../../src/state/machine/keys.ts';
+import { PREVIOUS_STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
+import { field } from '../../../../../src/state/machine/table-row.ts';
+import { singles } from '../../../../../src/state/machine/tables.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -280,10 +285,14 @@ describe('the deliveries of a job', () => {
     const before = new StateHarness();
     hooked(before);
     const previous = { id: String(wallNsOf(before.nowMs)), keys: ['k1'], runStamp: stamp(1n), bodyBytes: 0 };
-    const value = tables.previousDeliveries.encode([previous]);
-    before.store.publish([{ key: tableKey('previousDeliveries', 'a').slice(), value }]);
+    const key = pooledText(previousTables.deliveries.code, 'a').slice();
+    const counters = singles.counters.encode({ ...before.reader.meta(), format: PREVIOUS_STATE_FORMAT });
+    before.store.publish([
+      { key, value: field(listOf(previousDelivery)).encode([previous]) },
+      { key: singleKey('counters'), value: counters },
+    ]);
     const state = new StateHarness(before.store);
     const deliver = hooked(state);
-    expect([deliver(1), deliver(2), state.reader.list('previousDeliveries')]).toEqual(['duplicate', 'started', []]);
+    expect([deliver(1), deliver(2), state.store.get(key)]).toEqual(['duplicate', 'started', undefined]);
   });
 });

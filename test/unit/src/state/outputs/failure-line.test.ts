@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { explainFailure, findFailureLine } from '../../../../../src/state/outputs/failure-line.ts';
+import { explainFailure } from '../../../../../src/state/outputs/failure-line.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
 const meter = (text: string): string => Array.from({ length: 100 }, (_, percent) => `\r${percent}% ${text}`).join('');
@@ -103,7 +103,9 @@ it.each([
   expect(explainFailure(`ERROR: slow answer\n50 %\n${remark}\n`, remark).line).toBe(remark);
 });
 
-describe('findFailureLine', () => {
+const findFailureLine = (output: string): string => explainFailure(output).line;
+
+describe('the line that explains a failure', () => {
   it.each(outputs)('finds the line that explains the failure: %s', (_, output, line) =>
     expect(findFailureLine(output)).toBe(line),
   );

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
-import { endingOf } from '../../../../src/notifications/failure-reason.ts';
 import type { Notification, NotifiedAttempt } from '../../../../src/notifications/notification.ts';
 import { failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import { createMessages } from '../../../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../../../src/notifications/settings.ts';
 import { readRecipient } from '../../../../src/state/notifications/recipients.ts';
+import { endingOfOutput } from '../../../support/state/endings.ts';
 
 const run: NotifiedAttempt = {
   job: jobName('backup'),
@@ -20,35 +20,6 @@ const run: NotifiedAttempt = {
   output: '',
   executions: [],
 };
-
-it.each([
-  ['exit status 3\na\nno disk \n\n', { code: 'exit', value: '3', error: 'exit status 3', line: 'no disk' }],
-  ['exit status 3\n', { code: 'exit', value: '3', error: 'exit status 3', line: '' }],
-  ['signal: killed\nx', { code: 'signal', value: 'killed', error: 'signal: killed', line: 'x' }],
-  ['Output in syslog', { code: 'error', error: 'Output in syslog', line: '' }],
-  ['', { code: 'error', error: '', line: '' }],
-])('the exit code, the error and the last line are read from the output %j', (output, ending) => {
-  expect(endingOf({ ...run, output })).toMatchObject(ending);
-});
-
-it('the error is read from a shortened output if its first line is still complete', () => {
-  const ending = { code: 'exit', value: '3', error: 'exit status 3', line: 'done' };
-  expect(endingOf({ ...run, output: 'exit status 3\n***\ndone\n', droppedBytes: 10 })).toMatchObject(ending);
-});
-
-it.each([
-  ['rt of a long line\nno disk\ndone\n', 'done', 'backup failed on n0: done'],
-  ['rt of a long line\nERROR: no disk\ndone\n', 'ERROR: no disk', 'backup failed on n0: ERROR: no disk'],
-  ['rt of a long line\n', '', 'backup failed on n0'],
-])(
-  'if the beginning of the output was dropped, its first line is not shown as the reason: %j',
-  (output, line, text) => {
-    const long = { ...run, output, droppedBytes: 10 };
-    expect(endingOf(long)).toMatchObject({ code: 'error', error: '', line });
-    const { job, summary } = failureNotification(long);
-    expect(`${job} ${summary}`).toBe(text);
-  },
-);
 
 /** Returns the texts of the messages that one recipient gets. */
 async function textsFor(to: string, notification: Notification): Promise<readonly string[]> {
@@ -78,7 +49,7 @@ async function textsFor(to: string, notification: Notification): Promise<readonl
 
 it('emails and chat messages show output as a terminal does, but without colours or overwritten lines', async () => {
   const output = 'exit status 12\n\r  0% copied\r 50% copied\r\u001b[31mERROR: connection lost\u001b[0m\n';
-  const failure = failureNotification({ ...run, output });
+  const failure = failureNotification({ ...run, output, ending: endingOfOutput(output) });
   const [mail] = await textsFor('mail:ann@example.com', failure);
   const line = 'failed on n0: exit status 12 (ERROR: connection lost)';
   expect(mail).toBe(`backup ${line}\n\nERROR: connection lost\n`);
@@ -103,7 +74,7 @@ it.each([
   const output = 'x'.repeat(50_000);
   const notification =
     event === 'failure'
-      ? failureNotification({ ...run, output: `exit status 1\n${output}` })
+      ? failureNotification({ ...run, output: `exit status 1\n${output}`, ending: endingOfOutput('exit status 1\n') })
       : runNotification(event, { ...run, ...more, outcome: 'success', output });
   const [mail = ''] = await textsFor('mail:ann@example.com', notification);
   expect(mail).toMatch(expected);
