@@ -19,6 +19,7 @@ import {
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
+import type { CreateKeyPair } from '../../src/security/pinned-pairs.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
@@ -262,6 +263,7 @@ export interface ApiPorts extends AccessPorts {
   readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
   readonly secrets: JobSecrets;
   readonly secretKeys: SecretKeys;
+  readonly createIdentity: CreateKeyPair;
   readonly metrics: MetricsSource;
   readonly webFiles: ReadonlyMap<string, WebFile>;
   readonly ownToken: TokenSecretStore;
@@ -822,6 +824,7 @@ class ApiActor implements Actor<ApiCommand> {
       count: (name) => context.count(name),
       provideSecretsKey: (done) => this.#keySharing.provideKey(done),
       addSecretsKeys: (keys, done) => this.#keySharing.addKeys(keys, done),
+      createIdentity: (done) => ports.createIdentity((made) => context.enter(() => done(made))),
       events: this.#events,
       outputs: this.#outputs.follows,
       openOutputs: deadline.shared(

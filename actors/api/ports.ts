@@ -19,6 +19,7 @@ import { LocalSockets } from '../../src/platform/local-sockets.ts';
 import { connectionLimit, openFileLimit } from '../../src/platform/open-files.ts';
 import { watchProcessorWaits } from '../../src/runtime/threads/hang-watch.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
+import { pinnedPairMaker } from '../../src/security/pinned-pairs.ts';
 import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys.ts';
 import { KeyPairFiles, keepServedCertificate } from '../../src/security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../src/state/access/access.ts';
@@ -113,8 +114,10 @@ function makeServer(
   return { server: new NodeServer(handler, mostConnections, options), packageName: 'node:http' };
 }
 
-/** The path of the reader thread relative to this module is the same in the compiled sources and in the bundle. */
+/** The paths of these threads relative to this module are the same in the compiled sources and in the bundle. */
 const readerThread = new URL('../../src/importers/calendars/reader-thread.js', import.meta.url);
+const pairThread = new URL('../../src/security/pinned-pair-thread.js', import.meta.url);
+const makeIdentity = pinnedPairMaker(pairThread, 'Carillon cluster');
 
 /** Secret scanners can recognise a leaked token by this prefix. */
 export const newSecret = (): string => `carillon_${randomBytes(20).toString('hex')}`;
@@ -256,6 +259,7 @@ const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'l
   openLocalSockets: LocalSockets.open,
   ownToken: new OwnTokenFile(config.dataDirectory),
   webFiles: config.ui ? readWebFiles(import.meta.url) : new Map(),
+  createIdentity: (done) => void makeIdentity().then(done, done),
   calendarReader: new CalendarReader(readerThread),
   findStoredOutput: createOutputFinder(config.outputStores, callS3),
 });

@@ -67,7 +67,7 @@ function uplinkPorts(name: string, cluster: string): UplinkPorts {
   return {
     registration,
     store: () => undefined,
-    createKey: () => makePinnedPair(name),
+    createKey: (done) => done(makePinnedPair(name)),
     dial: (url, listener) => network.dial((passing) => new WebSocketLine(url, options, passing), listener),
   };
 }

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { fingerprintOf, type KeyPair } from '../security/certificates.ts';
+import { fingerprintOf, type KeyPair } from '../security/pinned-pairs.ts';
 import { outboundLimits } from './limits.ts';
 
 /** A busy server sends this instead of its handshake, to say that the agent should go on waiting. TLS ignores it. */

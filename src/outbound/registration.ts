@@ -18,8 +18,6 @@ export interface Registration {
   readonly instances: readonly string[];
 }
 
-export type KeyPair = Pick<Registration, 'certificate' | 'key'>;
-
 /** Returns null if the text is not a registration. */
 export function parseRegistration(text: string): Registration | null {
   let given: unknown;

@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { issue, type KeyPair, type Validity } from './certificates.ts';
 import { type ClusterKey, isClusterKey } from './keyring.ts';
 import type { Lifetime } from './lifetimes.ts';
+import type { KeyPair } from './pinned-pairs.ts';
 import { certificatesIn, FileChangeDetector } from './tls-files.ts';
 
 /** Servers manage the cluster and can run jobs. Agents only run jobs. */
@@ -32,7 +32,8 @@ export interface JoinToken {
 
 const gossipBlock = /-----BEGIN CARILLON GOSSIP KEY-----\s*([A-Za-z0-9+/=]+)\s*-----END CARILLON GOSSIP KEY-----/;
 
-const uriOf = ({ kind, name }: NodeIdentity): string => `carillon:${kind}:${encodeURIComponent(name)}`;
+/** The URI by which a certificate names its node. */
+export const uriOf = ({ kind, name }: NodeIdentity): string => `carillon:${kind}:${encodeURIComponent(name)}`;
 
 /** Returns the node identity in a certificate. Null if it is not the certificate of a node. */
 export function identityIn({ subjectAltName = '' }: Pick<X509Certificate, 'subjectAltName'>): NodeIdentity | null {
@@ -49,18 +50,8 @@ export function identityIn({ subjectAltName = '' }: Pick<X509Certificate, 'subje
   }
 }
 
-/** Creates a join token. It consists of PEM blocks, including a custom one for the gossip key. */
-export function makeJoinToken(
-  authority: KeyPair,
-  gossipKey: ClusterKey,
-  node: NodeIdentity & { readonly addresses: readonly string[] },
-  validity: Validity,
-): string {
-  const { certificate, key } = issue(
-    authority,
-    { name: node.name, uri: uriOf(node), addresses: node.addresses },
-    validity,
-  );
+/** Writes a join token. It consists of PEM blocks, including a custom one for the gossip key. */
+export function writeJoinToken({ certificate, key }: KeyPair, authority: KeyPair, gossipKey: ClusterKey): string {
   const gossip = Buffer.from(gossipKey).toString('base64');
   return `${certificate}${authority.certificate}${key}-----BEGIN CARILLON GOSSIP KEY-----\n${gossip}\n-----END CARILLON GOSSIP KEY-----\n`;
 }

@@ -62,6 +62,7 @@ it.each([
   ['the code that starts the children of a job', 'function followParent(', ['api', 'state']],
   ['the code that writes runs', 'RunLedger=class', ['api', 'state']],
   ['the YAML parser', 'function parseAllDocuments(', []],
+  ['the library for certificates', 'tbsCertificate', []],
   ['the code that writes backups', 'function exportState(', ['api']],
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {
   const threads = [...codeByThread].flatMap(([thread, code]) => (code.includes(declaration) ? thread : []));

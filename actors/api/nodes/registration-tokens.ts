@@ -16,7 +16,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { hashOfSecret, secretFrom, writeToken } from '../../../src/outbound/token-text.ts';
-import { fingerprintOf, makePinnedPair } from '../../../src/security/certificates.ts';
+import { fingerprintOf, type KeyPair } from '../../../src/security/pinned-pairs.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { identitySecretName, type RegistrationToken } from '../../../src/state/nodes/records.ts';
@@ -105,7 +105,7 @@ const created = objectOf({
 
 type Creating = Pick<
   Services,
-  'state' | 'cluster' | 'node' | 'access' | 'nowMs' | 'writes' | 'secretKeys' | 'provideSecretsKey'
+  'state' | 'cluster' | 'node' | 'access' | 'nowMs' | 'writes' | 'secretKeys' | 'provideSecretsKey' | 'createIdentity'
 >;
 
 const createToken = route('POST /v1/registration-tokens', {
@@ -173,21 +173,24 @@ export function connectUrls({ cluster, node }: Pick<Services, 'cluster' | 'node'
 /** Passes the fingerprint of the cluster's identity to `make`. Creates the identity if this server can't use any. */
 function withIdentity<Body>(services: Creating, make: (fingerprint: string) => Reply<Body>): Reply<Body> {
   const { state, secretKeys, writes } = services;
-  return ({ reply }) =>
-    services.provideSecretsKey(() =>
-      reply(() => {
-        const known = state
-          .list('clusterIdentities')
-          .find(({ fingerprint, sealed }) => secretKeys.open(identitySecretName(fingerprint), sealed).ok);
-        if (known !== undefined) return make(known.fingerprint);
-        checkSealing(services);
-        const { certificate, key } = makePinnedPair('Carillon cluster');
-        const fingerprint = fingerprintOf(certificate);
-        const sealed = secretKeys.seal(identitySecretName(fingerprint), key) ?? refuse('secrets_key_missing');
-        const identity = { fingerprint, certificate, sealed };
-        return propose(writes, { type: 'setClusterIdentity', identity }, () => make(fingerprint));
-      }),
-    );
+  const store = (made: KeyPair | Error): Reply<Body> => {
+    if (made instanceof Error)
+      return refuse('overloaded', `The cluster's certificate can't be created: ${made.message}`);
+    const { certificate, key } = made;
+    const fingerprint = fingerprintOf(certificate);
+    const sealed = secretKeys.seal(identitySecretName(fingerprint), key) ?? refuse('secrets_key_missing');
+    const identity = { fingerprint, certificate, sealed };
+    return propose(writes, { type: 'setClusterIdentity', identity }, () => make(fingerprint));
+  };
+  const useOrCreate = (): Reply<Body> => {
+    const known = state
+      .list('clusterIdentities')
+      .find(({ fingerprint, sealed }) => secretKeys.open(identitySecretName(fingerprint), sealed).ok);
+    if (known !== undefined) return make(known.fingerprint);
+    checkSealing(services);
+    return ({ reply }) => services.createIdentity((made) => reply(() => store(made)));
+  };
+  return ({ reply }) => services.provideSecretsKey(() => reply(useOrCreate));
 }
 
 const revokeToken = route('DELETE /v1/registration-tokens/:id', {

@@ -1,6 +1,7 @@
 import { type AttemptId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import type { CreateKeyPair } from '../../../src/security/pinned-pairs.ts';
 import type { SecretKeys } from '../../../src/security/secret-keys.ts';
 import { hasRoleFor, type Permissions } from '../../../src/state/access/sessions.ts';
 import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
@@ -139,6 +140,8 @@ export interface Services extends Clock {
   /** Calls `done` when this server can encrypt secrets, or after a time limit. */
   readonly provideSecretsKey: (done: () => void) => void;
   readonly addSecretsKeys: SecretKeySharing['addKeys'];
+  /** Creates the certificate by which outbound agents know this cluster. */
+  readonly createIdentity: CreateKeyPair;
   readonly metrics: MetricsSource;
   /** Increases a counter of the metrics. */
   readonly count: (name: string) => void;

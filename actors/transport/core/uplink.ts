@@ -3,8 +3,9 @@ import { secondOf } from '../../../src/encoding/json-time.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
 import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
-import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
+import type { Registration } from '../../../src/outbound/registration.ts';
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
+import type { KeyPair } from '../../../src/security/pinned-pairs.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
 import { stoppingTag } from '../../../src/state/nodes/targets.ts';
@@ -85,6 +86,8 @@ export class Uplink {
   #registration: Registration;
   /** Whether the data directory knows this process. If the servers knew it first, the next one would seem to be a copy. */
   #isStored = false;
+  /** Another refusal of the revoked key would create a second key, which could replace one that is already registered. */
+  #isWaitingForKey = false;
   #phase: Phase = { type: 'waiting', untilMs: 0 };
   #urlAt: number;
   #attempts = 0;
@@ -153,6 +156,7 @@ export class Uplink {
   keyCreated({ certificate, key }: KeyPair): void {
     this.#registration = { ...this.#registration, certificate, key, serial: 0, instances: [this.#options.instance] };
     this.#isStored = false;
+    this.#isWaitingForKey = false;
   }
 
   /** Called when a step of connecting begins. */
@@ -236,7 +240,7 @@ export class Uplink {
 
   nextDeadline(): MonoMs | null {
     const phase = this.#phase;
-    if (phase.type === 'over' || this.#report === null) return null;
+    if (phase.type === 'over' || this.#report === null || this.#isWaitingForKey) return null;
     return phase.type === 'open' ? phase.tunnel.nextDeadline() : monoMs(phase.untilMs);
   }
 
@@ -265,7 +269,7 @@ export class Uplink {
   }
 
   #dial(now: Times, out: UplinkEffect[]): void {
-    if (this.#report === null) return;
+    if (this.#report === null || this.#isWaitingForKey) return;
     if (this.#isStored) {
       this.#phase = { type: 'dialing', step: 'connect', proxy: undefined, untilMs: this.#stepUntilMs(now, 'connect') };
       this.#dialedAtMs = now.monoMs;
@@ -302,7 +306,10 @@ export class Uplink {
 
   #refused(now: Times, reason: string, out: UplinkEffect[]): void {
     const { isFinal, text } = explainRefusal(reason, this.#options.name);
-    if (reason === 'key_revoked') out.push({ type: 'createKey' });
+    if (reason === 'key_revoked') {
+      this.#isWaitingForKey = true;
+      out.push({ type: 'createKey' });
+    }
     this.#unknownSinceMs = reason === 'unknown_agent' ? (this.#unknownSinceMs ?? now.monoMs) : null;
     const unknownMs = now.monoMs - (this.#unknownSinceMs ?? now.monoMs);
     if (!isFinal && unknownMs < limits.unknownAgentMs) {

@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { monoMs, type NodeName, nodeName } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
-import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
+import type { Registration } from '../../../src/outbound/registration.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Carry, Envelope } from '../../../src/runtime/envelope.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
@@ -14,6 +14,7 @@ import {
   localRef,
   type RemoteGateway,
 } from '../../../src/runtime/types.ts';
+import type { CreateKeyPair } from '../../../src/security/pinned-pairs.ts';
 import type { WorkerEvent } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutorCommand } from '../../executor/protocol.ts';
 import type { MembershipCommand } from '../../membership/protocol.ts';
@@ -51,7 +52,7 @@ export interface UplinkPorts {
   readonly registration: Registration;
   /** Writes and flushes the registration. Throws if that fails. */
   store(registration: Registration): void;
-  createKey(): KeyPair;
+  readonly createKey: CreateKeyPair;
   /** Connects with the key that was stored last. */
   dial(url: string, listener: LineListener): Line;
 }
@@ -185,7 +186,7 @@ class UplinkActor implements Actor<UplinkCommand> {
         this.#store(effect.registration);
         return;
       case 'createKey':
-        this.#core.keyCreated(this.#ports.createKey());
+        this.#createKey();
         return;
       case 'connected':
         this.#warnings.ended(effect.url);
@@ -209,6 +210,15 @@ class UplinkActor implements Actor<UplinkCommand> {
       default:
         assertNever(effect);
     }
+  }
+
+  #createKey(): void {
+    this.#ports.createKey((made) =>
+      this.#enter(() => {
+        if (made instanceof Error) throw made;
+        this.#core.keyCreated(made);
+      }),
+    );
   }
 
   #dial(url: string): void {

@@ -1,14 +1,9 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { innerTls } from '../../../src/outbound/inner-tls.ts';
-import {
-  type KeyPair,
-  parseRegistration,
-  REGISTRATION_FILE,
-  type Registration,
-} from '../../../src/outbound/registration.ts';
+import { parseRegistration, REGISTRATION_FILE, type Registration } from '../../../src/outbound/registration.ts';
 import { flushDirectorySync } from '../../../src/platform/flush-directory.ts';
-import { makePinnedPair } from '../../../src/security/certificates.ts';
+import { pinnedPairMaker } from '../../../src/security/pinned-pairs.ts';
 import type { UplinkConfig, UplinkPorts } from './actor.ts';
 import { WebSocketLine } from './dial.ts';
 
@@ -20,16 +15,17 @@ export interface UplinkPortsConfig extends UplinkConfig {
   readonly cluster: string;
 }
 
-const createKey = (): KeyPair => makePinnedPair('Carillon agent');
+const pairThread = new URL('../../../src/security/pinned-pair-thread.js', import.meta.url);
+const makePair = pinnedPairMaker(pairThread, 'Carillon agent');
 
-export function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPortsConfig): UplinkPorts {
+export async function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPortsConfig): Promise<UplinkPorts> {
   const path = join(dataDirectory, REGISTRATION_FILE);
   const stored = read(path);
   // The configuration is refused if a server has accepted the stored key, and it is for another name or cluster.
   const registration =
     stored?.name === name && stored.cluster === cluster
       ? stored
-      : { name, cluster, ...createKey(), usedToken: '', serial: 0, instances: [] };
+      : { name, cluster, ...(await makePair()), usedToken: '', serial: 0, instances: [] };
   let openTls = innerTls('agent', registration);
   return {
     registration,
@@ -39,7 +35,7 @@ export function openPorts({ dataDirectory, nodeName: name, cluster }: UplinkPort
       flushDirectorySync(dataDirectory);
       openTls = innerTls('agent', changed);
     },
-    createKey,
+    createKey: (done) => void makePair().then(done, done),
     dial: (url, listener) => new WebSocketLine(url, { cluster, openTls, environment: process.env }, listener),
   };
 }

@@ -3,9 +3,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isNodeName } from '../../common/servers.ts';
 import { resolvePath } from '../../config/file.ts';
-import { type KeyPair, makeAuthority, type Validity } from '../../security/certificates.ts';
-import { makeJoinToken, type NodeKind } from '../../security/join-token.ts';
+import { issue, makeAuthority, type Validity } from '../../security/certificates.ts';
+import { type NodeKind, uriOf, writeJoinToken } from '../../security/join-token.ts';
 import { type ClusterKey, isClusterKey, keyOfText } from '../../security/keyring.ts';
+import type { KeyPair } from '../../security/pinned-pairs.ts';
 import { CliError, type CliHost, messageOf } from '../program/types.ts';
 
 interface TokenRequest {
@@ -43,8 +44,8 @@ export function makeTokens({ kind, names, directory, days, addresses }: TokenReq
     const path = resolvePath(host.config, `${name}.join`);
     const validity = from(host.clock.nowMs(), days);
     tryTo(path, () => {
-      const token = makeJoinToken(authority, authority.gossipKey, { kind, name, addresses }, validity);
-      writeFileSync(path, token, secret);
+      const pair = issue(authority, { name, uri: uriOf({ kind, name }), addresses }, validity);
+      writeFileSync(path, writeJoinToken(pair, authority, authority.gossipKey), secret);
     });
     const until = validity.to.toISOString().slice(0, 10);
     host.output.out(

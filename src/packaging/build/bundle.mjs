@@ -25,6 +25,7 @@ const beginnings = [
   'actors/executor/keeper/main',
   'src/runtime/threads/thread-main',
   'src/importers/calendars/reader-thread',
+  'src/security/pinned-pair-thread',
 ];
 const codeCache = 'src/platform/code-cache';
 /** The commands that don't need a node. */

@@ -10,6 +10,8 @@ import { localRef } from '../../../src/runtime/types.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
+import { makePinnedPair } from '../../../src/security/certificates.ts';
+import type { KeyPair } from '../../../src/security/pinned-pairs.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
@@ -240,6 +242,7 @@ export class OneNode {
             readGauges: () => this.node.metrics.readGauges(),
           },
           webFiles: new Map(),
+          createIdentity: (done: (pair: KeyPair) => void) => done(makePinnedPair('cluster')),
           calendarReader: { read: () => undefined },
           newSecret: () => '',
           openLocalSockets: () => null,

@@ -213,7 +213,7 @@ export class SimulatedHost {
       store: (registration) => {
         this.registration = registration;
       },
-      createKey: () => ({ certificate: '', key: `key ${this.lines.length} of ${this.registration.name}` }),
+      createKey: (done) => done({ certificate: '', key: `key ${this.lines.length} of ${this.registration.name}` }),
       dial: (server, listener) => {
         const line = new SimulatedLine(this, world, server, this.#httpOf(server), listener);
         this.lines.push(line);

@@ -38,6 +38,7 @@ import type { AskOutcome } from '../../../src/runtime/types.ts';
 import { ClusterZones } from '../../../src/schedule/cluster-zones.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
+import { makePinnedPair } from '../../../src/security/certificates.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
@@ -341,6 +342,7 @@ export class ApiHarness {
         const { job, execution, settings } = query;
         done(settings.config === 'none' ? { problem: 'no account' } : { url: `https://s3/${job}/${execution}` });
       },
+      createIdentity: (done) => done(makePinnedPair('cluster')),
       readCalendar: (request, done) => {
         if (this.readFile === null) void readCalendar(request).then(done);
         else done(this.readFile);

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
-import { issue, type KeyPair, makeAuthority, type Validity } from '../../../src/security/certificates.ts';
-import { makeJoinToken, type NodeKind } from '../../../src/security/join-token.ts';
+import { issue, makeAuthority, type Validity } from '../../../src/security/certificates.ts';
+import { type NodeKind, uriOf, writeJoinToken } from '../../../src/security/join-token.ts';
+import type { KeyPair } from '../../../src/security/pinned-pairs.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -28,4 +29,9 @@ export const joinToken = (
   name: string,
   days = 90,
   addresses: string[] = [],
-): string => makeJoinToken(authority, gossipKey, { kind, name, addresses }, validFor(days));
+): string =>
+  writeJoinToken(
+    issue(authority, { name, uri: uriOf({ kind, name }), addresses }, validFor(days)),
+    authority,
+    gossipKey,
+  );

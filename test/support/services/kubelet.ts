@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { existsSync } from 'node:fs';
 import https from 'node:https';
-import type { KeyPair } from '../../../src/security/certificates.ts';
+import type { KeyPair } from '../../../src/security/pinned-pairs.ts';
 import { send } from '../api/http-client.ts';
 import { TemporaryFolder } from '../temporary-folder.ts';
 import type { KubernetesObject } from './kubernetes.ts';

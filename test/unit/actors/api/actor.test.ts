@@ -29,6 +29,7 @@ import {
 import { tokensOnly } from '../../../../src/config/login.ts';
 import type { LocalSockets } from '../../../../src/platform/local-sockets.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
+import { makePinnedPair } from '../../../../src/security/certificates.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { AccessChange } from '../../../../src/state/access/access.ts';
 import type { TokenRule } from '../../../../src/state/access/records.ts';
@@ -146,6 +147,7 @@ class Api {
         secretKeys: new SecretKeys(null),
         metrics: { readCounters: () => new Map(), readGauges: () => this.gauges },
         webFiles: new Map(),
+        createIdentity: (done) => done(makePinnedPair('cluster')),
         calendarReader: { read: () => undefined },
         newSecret: () => {
           this.#secrets += 1;

@@ -30,6 +30,30 @@ it('an agent announces its command level, and gives up if the servers have not k
   expect(times.map(givesUpAt)).toEqual([false, false, true]);
 });
 
+it('an agent whose key was revoked only connects again when it has stored a new one', () => {
+  const uplink = new Uplink({ name, urls: ['http://s1/'], token: null, instance: 'i', chance: () => 0 }, registration);
+  const at = (ms: number) => ({ monoMs: monoMs(ms), wallMs: wallMs(ms) });
+  const effectsAt = (ms: number): readonly UplinkEffect[] => {
+    const out: UplinkEffect[] = [];
+    uplink.tick(at(ms), out);
+    return out;
+  };
+  uplink.setSelf({ ...memberOf({ name, port: 0 }), epoch: epoch(1) });
+  uplink.stored(at(0), true);
+  effectsAt(0);
+  uplink.secured(at(0), 'ours', []);
+  const server = new Tunnel('server', monoMs(0));
+  server.sendRefusal('key_revoked');
+  const refused: UplinkEffect[] = [];
+  uplink.received(at(0), server.takeOutput(monoMs(0))!, refused);
+  expect(refused).toContainEqual({ type: 'createKey' });
+  expect([uplink.nextDeadline(), effectsAt(60_000)]).toEqual([null, []]);
+  uplink.keyCreated({ certificate: 'new', key: 'new' });
+  expect(effectsAt(60_000)).toMatchObject([{ type: 'store', registration: { key: 'new' } }]);
+  uplink.stored(at(60_000), true);
+  expect(effectsAt(60_000)).toMatchObject([{ type: 'dial' }]);
+});
+
 /** Returns the pauses of an agent with running jobs, each of whose attempts fails in this step after `attemptMs`. */
 function pausesAfterFailures(step: 'connect' | 'identity', attemptMs: number): readonly number[] {
   const uplink = new Uplink({ name, urls: ['http://s1/'], token: null, instance: 'i', chance: () => 1 }, registration);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName } from '../../../../../src/common/units.ts';
 import { readToken } from '../../../../../src/outbound/token-text.ts';
+import type { CreateKeyPair } from '../../../../../src/security/pinned-pairs.ts';
 import { ApiHarness, header, testMember, textOf } from '../../../../support/api/api-harness.ts';
 
 const path = '/v1/registration-tokens';
@@ -25,6 +26,14 @@ describe('registration tokens', () => {
     const harness = new ApiHarness();
     const [first, second] = ['a', 'b'].map((name) => readToken(create(harness, { name }).token)?.cluster);
     expect([first, second]).toEqual([expect.stringMatching(/^[0-9a-f]{64}$/), first]);
+  });
+
+  it('a server that cannot create the identity says why, and stores no token', () => {
+    const harness = new ApiHarness();
+    const createIdentity: CreateKeyPair = (done) => done(new Error('no more threads'));
+    Object.assign(harness.services, { createIdentity });
+    expect(header(post(harness, { name: 'web1' }), 'Carillon-Error')).toMatch(/^overloaded.*no more threads/);
+    expect(list(harness)).toEqual([]);
   });
 
   it('a server that other hosts cannot reach names the setting that it needs', () => {
