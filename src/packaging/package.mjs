@@ -252,7 +252,7 @@ async function makeDebianPackage({ work, env, version, settings, arch, glibc, fi
     .replace('GLIBC', glibc)
     .replace('SIZE', String(kibibytes));
   write('DEBIAN/control', control);
-  for (const script of ['preinst', 'postinst', 'prerm', 'postrm']) write(`DEBIAN/${script}`, from(script), 0o755);
+  for (const script of ['postinst', 'prerm', 'postrm']) write(`DEBIAN/${script}`, from(script), 0o755);
   await run(work, env, 'dpkg-deb', '--root-owner-group', isForTests ? '-Znone' : '-Zgzip', '--build', own, packages);
   fs.rmSync(own, { recursive: true });
 }

@@ -23,18 +23,12 @@ if [ "${1-}" != inside ]; then
   cp packages/carillon-*."$(uname -m)".rpm "$work/root/new.rpm"
   mkdir "$work/root/opt/carillon"
   tar -xzf packages/carillon-*-linux-"$node".tar.gz -C "$work/root/opt/carillon" --strip-components=1
-  # The old package is a copy with a lower version, and with a file that the new package no longer contains. As in
-  # release 0.3.0, its configuration file is different, and is a conffile of dpkg.
-  # The home of its user is the data directory, as up to release 0.8.
+  # The old package is a copy with a lower version, and with a file that the new package no longer contains.
+  # The home of its user is the data directory, as on hosts that have been upgraded many times.
   dpkg-deb --raw-extract "${OLD_PACKAGE:-$work/root/new.deb}" "$work/old"
   sed -i 's,--home-dir /var/lib/carillon-jobs,--home-dir /var/lib/carillon,' "$work/old/DEBIAN/postinst"
   sed -i 's/^Version: .*/Version: 0.2.0~before/' "$work/old/DEBIAN/control"
   touch "$work/old/usr/lib/carillon/gone"
-  mkdir -p "$work/old/etc/carillon"
-  grep -v '^#' "$work/old/usr/share/carillon/carillon.yml" >"$work/old/etc/carillon/carillon.yml"
-  chmod 640 "$work/old/etc/carillon/carillon.yml"
-  rm -rf "$work/old/usr/share/carillon/carillon.yml" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
-  echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"
   dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
   touch "$work/root/is-test-root"
   unshare --net --mount --pid --fork --mount-proc --kill-child sh src/packaging/try-package.sh inside "$work/root"
@@ -120,7 +114,7 @@ cluster() {
   printf 'name: three\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  command: echo rings\n' |
     debian "$1" jobs apply --api http://127.0.0.2:8080 --yes -f -
   debian "$1" jobs run three --wait
-  holds "a job runs in a cluster of three ($1)" [ "$(debian "$1" executions logs three --api http://127.0.0.3:8080)" = rings ]
+  holds "a job runs in a cluster of three ($1)" [ "$(debian "$1" logs three --api http://127.0.0.3:8080)" = rings ]
   kill $nodes
   wait $nodes
   rm -r "$root"/tmp/s?

@@ -84,7 +84,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     execFileSync('chmod', ['755', path.join(folder.path, source, 'usr/lib/carillon/bin/carillon')]);
     folder.write(`${source}/usr/lib/carillon/bin/carillon.cjs`, program);
     folder.write(`${source}/usr/lib/carillon/code`, version);
-    for (const script of isConffile ? ['prerm', 'postinst'] : ['preinst', 'prerm', 'postinst', 'postrm']) {
+    for (const script of isConffile ? ['prerm', 'postinst'] : ['prerm', 'postinst', 'postrm']) {
       folder.write(`${source}/DEBIAN/${script}`, textOf(script));
       execFileSync('chmod', ['755', path.join(folder.path, source, 'DEBIAN', script)]);
     }

@@ -114,7 +114,7 @@ export const exitCodes = {
   refused: 3,
   /** No server can be reached, or its response was lost. */
   unreachable: 4,
-  /** The job has run and failed (`jobs run --wait`, `executions logs -f`). */
+  /** The job has run and failed (`jobs run --wait`, `logs -f`). */
   jobFailed: 5,
   /** Files differ from the jobs on the server (`jobs diff --exit-code`). */
   differences: 6,

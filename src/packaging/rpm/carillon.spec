@@ -27,9 +27,7 @@ fi
 
 %post
 if [ "$1" -eq 1 ]; then
-  sh /usr/share/carillon/package-steps job-directory new
-else
-  sh /usr/share/carillon/package-steps job-directory upgraded
+  sh /usr/share/carillon/package-steps job-directory
 fi
 
 %postun
