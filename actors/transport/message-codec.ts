@@ -183,7 +183,7 @@ const keyOf = (to: string, type: string): string => `${to}/${type}`;
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: AttemptStart): boolean => params !== undefined || secrets !== undefined;
 
-/** On the wire, the name of the executor has a suffix if there are parameters or secrets. Release 0.6 and later remove it. */
+/** On the wire, the name of the executor has a suffix if there are parameters or secrets. */
 export const attemptStart: Shape<AttemptStart> = {
   write: (start, here) =>
     startFields.write(hasValues(start) ? { ...start, executor: start.executor + WITH_PARAMS } : start, here),

@@ -1,4 +1,4 @@
-import { oldestClusterRelease, version } from './version.ts';
+import { oldestClusterRelease } from './version.ts';
 
 type Tags = Readonly<Record<string, string>>;
 
@@ -7,10 +7,6 @@ const lineOf = (release: string): number => {
   const [major, minor] = release.split('.').map(Number);
   return (major ?? 0) * 1_000 + (minor ?? 0);
 };
-
-/** Whether the tags of a node show that it has a release before this one. */
-export const hasEarlierRelease = (tags: Tags): boolean =>
-  tags.version !== undefined && lineOf(tags.version) < lineOf(version);
 
 /** Whether the release in the tags of a node is too old for this cluster. */
 export const hasOldRelease = (tags: Tags): boolean =>

@@ -4,7 +4,6 @@ import {
   bytes,
   count,
   flag,
-  later,
   listOf,
   nullable,
   oneOf,
@@ -35,8 +34,8 @@ export const hello = record({
   /** From the last welcome that a process in this data directory has received. */
   serial: count(),
   report: agentReport,
-  /** See `command-levels.ts`. Agents of release 0.8 send none. */
-  commandLevel: later(count()),
+  /** See `command-levels.ts`. */
+  commandLevel: count(),
 });
 export type Hello = Static<typeof hello>;
 
@@ -45,8 +44,8 @@ export const welcome = record({
   /** See `agentSession`. */
   serial: count(),
   nowMs: amount<WallMs>(),
-  /** See `command-levels.ts`. Servers of release 0.8 send none. */
-  commandLevel: later(count()),
+  /** See `command-levels.ts`. */
+  commandLevel: count(),
 });
 export type Welcome = Static<typeof welcome>;
 
@@ -76,7 +75,6 @@ export const ping = record({
   /** From the server: over how much time the agents spread their return if it fails. */
   spreadMs: count(),
 });
-export type Ping = Static<typeof ping>;
 
 export const tunnelMessage = tagged({
   /** A message between actors. `server` is the node of its sender or receiver. */

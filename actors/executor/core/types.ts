@@ -102,7 +102,7 @@ export interface AdoptedAttempt extends Pick<AttemptStart, 'id' | 'stamp' | 'cau
 interface KeptEnding {
   readonly finishedAtNs: WallNs;
   readonly isRevoked: boolean;
-  /** Who has told it to end while it was still running. Keepers of release 0.10 don't report this. */
+  /** Who has told it to end while it was still running. A stored result may lack this. */
   readonly stoppedBy?: 'nobody' | 'node' | 'keeper' | undefined;
 }
 

@@ -58,7 +58,7 @@ interface Connection {
   readonly attempts: Set<AttemptId>;
   /** Attempts that the keeper may forget, but doesn't know it yet. */
   readonly journalled: AttemptId[];
-  /** Null for a keeper of release 0.10, and for one that has ended. */
+  /** Null for a keeper that doesn't answer pings, such as the stand-in for one that has ended. */
   liveness: Liveness | null;
   phase: 'open' | 'closing' | 'removed';
 }

@@ -495,7 +495,7 @@ export class Hub {
       report,
       end: null,
       copy: isSame ? before.copy : null,
-      ...(hello.commandLevel === undefined ? {} : { commandLevel: hello.commandLevel }),
+      commandLevel: hello.commandLevel,
     };
     return { type: 'open', name, after: before?.id ?? null, key, token: tokenHash, session };
   }

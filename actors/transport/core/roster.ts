@@ -1,4 +1,3 @@
-import { hasEarlierRelease } from '../../../src/common/old-releases.ts';
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
@@ -191,7 +190,7 @@ export class Roster {
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
       clusterId: null,
-      commandLevel: levelOf(session),
+      commandLevel: session === undefined ? commandLevel : (session.commandLevel ?? oldestLevel),
     };
   }
 
@@ -219,10 +218,4 @@ export class Roster {
       isLong: !isWithin(this.#options.forgetFailedMs),
     });
   }
-}
-
-/** A server of release 0.8 doesn't store the level of an agent, so it may have to be derived from its release. */
-function levelOf(session: AgentSession | undefined): number {
-  if (session?.commandLevel !== undefined) return session.commandLevel;
-  return hasEarlierRelease(session?.report.tags ?? {}) ? oldestLevel : commandLevel;
 }

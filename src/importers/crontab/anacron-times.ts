@@ -67,7 +67,3 @@ function hoursKeyOf(allowed: Hours | null): JsonObject {
   if (allowed === null || allowed.until - allowed.from === 24) return {};
   return { hours: [allowed.from, allowed.until].map((hour) => `${String(hour).padStart(2, '0')}:00`).join('-') };
 }
-
-/** Removes the loop with which jobs that release 0.12 has imported wait for their hours. */
-export const withoutWaitForHours = (command: string): string =>
-  command.replace(/while \[ "\$\((?:TZ=\S+ )?date \+%H\)" -ge [^;]*; do sleep 60; done; /, '');

@@ -2,7 +2,6 @@ import { resolve } from 'node:path';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { withoutGuards } from '../../state/crontabs/line-conditions.ts';
 import { shellWordsOf, splitCommand } from '../../state/jobs/definition/shell-config.ts';
-import { withoutWaitForHours } from './anacron-times.ts';
 import { shellQuoted } from './foreign-bytes.ts';
 import { withoutLock } from './machine-lock.ts';
 
@@ -55,7 +54,7 @@ export function needsOf(job: JsonObject): readonly Need[] {
   const needs = [programNeed(shell, '/', variables, '/bin/sh')];
   let folder = textOf(config, 'cwd') || '/';
   if (textOf(config, 'cwd') !== '') needs.push(folderNeed(folder));
-  for (let text = withoutWaitForHours(withoutLock(withoutGuards(textOf(config, 'command')))); ; ) {
+  for (let text = withoutLock(withoutGuards(textOf(config, 'command'))); ; ) {
     const split = splitCommand(text);
     if (!split.ok) return needs;
     const words = split.words.map((word) => expanded(word, variables));

@@ -7,6 +7,7 @@ import { innerTls } from '../../../src/outbound/inner-tls.ts';
 import { readToken } from '../../../src/outbound/token-text.ts';
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
 import { makePinnedPair } from '../../../src/security/certificates.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const now = monoMs(0);
@@ -31,7 +32,7 @@ export class MockAgent {
       secured() {
         const report = { epoch: epoch(1), address: '127.0.0.1', isLeaving: false, tags };
         const process = { instance: 'mock', attempt: 1, formerInstances: [], serial: 0 };
-        tunnel.sendHello({ name: nodeName(name), token: token.secret, ...process, report });
+        tunnel.sendHello({ name: nodeName(name), token: token.secret, ...process, report, commandLevel });
         flush();
       },
       received: (bytes) => {

@@ -6,6 +6,7 @@ import type { HubCommand, SocketCommand } from '../../../../actors/hub/protocol.
 import { epoch, monoMs, nodeName } from '../../../../src/common/units.ts';
 import type { InnerTlsListener, OpenInnerTls } from '../../../../src/outbound/inner-tls.ts';
 import { Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -34,7 +35,7 @@ function start() {
     const tunnel = new Tunnel('agent', monoMs(0));
     const report = { epoch: epoch(1), address: '', isLeaving: false, tags: {} };
     const process = { instance: 'i', attempt: 1, formerInstances: [], serial: 0 };
-    tunnel.sendHello({ name: nodeName(`web${socket}`), token: null, ...process, report });
+    tunnel.sendHello({ name: nodeName(`web${socket}`), token: null, ...process, report, commandLevel });
     begun.get(socket)?.secured('key');
     begun.get(socket)?.received(tunnel.takeOutput(monoMs(0))!);
   };

@@ -4,6 +4,7 @@ import type { HubEffect } from '../../../../actors/hub/core/types.ts';
 import { epoch, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { outboundLimits } from '../../../../src/outbound/limits.ts';
 import { TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../../src/outbound/tunnel.ts';
+import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import { memberOf } from '../../../support/cluster/linked-node.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -77,6 +78,7 @@ class Scene {
       instance: 'i',
       attempt: socket,
       formerInstances: [],
+      commandLevel,
       serial,
       report,
     });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type AttemptId, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { type BulkMessage, limits, Outbox } from '../../../../src/outbound/outbox.ts';
 import { PIECE_BYTES, Tunnel, limits as tunnelLimits } from '../../../../src/outbound/tunnel.ts';
+import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 
 const server = nodeName('s1');
 const STEP_MS = 50;
@@ -22,7 +23,7 @@ class Line {
   constructor(bytesPerSecond: number) {
     this.#bytesPerStep = (bytesPerSecond * STEP_MS) / 1_000;
     this.outbox = new Outbox(this.agent);
-    this.#server.sendWelcome({ server, serial: 1, nowMs: wallMs(0) }, this.nowMs);
+    this.#server.sendWelcome({ server, serial: 1, nowMs: wallMs(0), commandLevel }, this.nowMs);
     this.pass(STEP_MS);
   }
 

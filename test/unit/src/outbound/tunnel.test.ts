@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { TUNNEL_TICK_MS, Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { returnSpreadMs } from '../../../../src/state/nodes/registration.ts';
 
@@ -11,7 +12,7 @@ import { returnSpreadMs } from '../../../../src/state/nodes/registration.ts';
 function patienceAfter(handshakeMs: number, responsesMs: readonly number[]): number {
   let nowMs = monoMs(handshakeMs);
   const [server, agent] = [new Tunnel('server', monoMs(0)), new Tunnel('agent', monoMs(0))];
-  server.sendWelcome({ server: nodeName('s1'), serial: 1, nowMs: wallMs(0) }, nowMs);
+  server.sendWelcome({ server: nodeName('s1'), serial: 1, nowMs: wallMs(0), commandLevel }, nowMs);
   agent.hasWork = true;
   const wait = (limitMs: number): number => {
     const askedAtMs = nowMs;
@@ -43,7 +44,7 @@ function playRenewals(agents: number, failureMs: number): { pings: number; gaveU
   const renewal = { type: 'relayed', server: nodeName('s1'), message: new Uint8Array(1) } as const;
   server.spreadMs = returnSpreadMs(agents);
   agent.hasWork = true;
-  server.sendWelcome({ server: nodeName('s1'), serial: 1, nowMs: wallMs(0) }, monoMs(0));
+  server.sendWelcome({ server: nodeName('s1'), serial: 1, nowMs: wallMs(0), commandLevel }, monoMs(0));
   agent.receive(server.takeOutput(monoMs(0))!, monoMs(0));
   agent.sendPing();
   let pings = 0;
