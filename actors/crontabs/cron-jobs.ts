@@ -1,7 +1,7 @@
 import type { KubernetesSettings } from '../../src/config/agent-config.ts';
+import { fieldOf, textIn } from '../../src/encoding/json-object.ts';
 import { readAccess } from '../../src/executors/kubernetes/access.ts';
 import { ApiRefusal, KubernetesClient } from '../../src/executors/kubernetes/client.ts';
-import { fieldOf, textIn } from '../../src/executors/kubernetes/fields.ts';
 
 const LIST_MS = 10_000;
 

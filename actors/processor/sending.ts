@@ -1,5 +1,5 @@
 import type { StringMap } from '../../src/common/string-map.ts';
-import { parseGoBool } from '../../src/encoding/go-text.ts';
+import { isGoTrue } from '../../src/encoding/go-text.ts';
 import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
@@ -101,16 +101,11 @@ export function createSendingProcessor(
 const own = <Value>(table: Readonly<Record<string, Value>>, name: string): Value | undefined =>
   Object.hasOwn(table, name) ? table[name] : undefined;
 
-const isTrue = (text = ''): boolean => {
-  const parsed = parseGoBool(text);
-  return parsed.ok && parsed.value;
-};
-
 const textOf = (output: Uint8Array): string => Buffer.from(output).toString();
 
 /** Successful attempts are only reported if `onSuccess` is set. */
 export const isWanted = ({ success }: ProcessedAttempt, config: StringMap): boolean =>
-  !success || isTrue(config.onSuccess);
+  !success || isGoTrue(config.onSuccess);
 
 export const runOf = (attempt: ProcessedAttempt): NotifiedAttempt => ({
   id: attempt.id,

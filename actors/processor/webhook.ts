@@ -1,5 +1,6 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import { nodeName } from '../../src/common/units.ts';
+import { parseOrNull } from '../../src/encoding/json-object.ts';
 import { notificationJson, templateData } from '../../src/notifications/notifications.ts';
 import { originOf } from '../../src/notifications/senders.ts';
 import { headersOf } from '../../src/notifications/settings.ts';
@@ -35,12 +36,8 @@ export function createWebhookProcessor(options: SendingOptions): Processor {
 /** The headers are a JSON array of strings such as `Name: value`, as in `http` jobs. */
 function writtenHeaders(json: string, problems: string[]): readonly string[] {
   if (json === '') return [];
-  try {
-    const value: unknown = JSON.parse(json);
-    if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
-  } catch {
-    // Invalid JSON is reported below, together with values of the wrong type.
-  }
+  const value = parseOrNull(json);
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
   problems.push('its headers must be a JSON array such as ["Name: value"]');
   return [];
 }

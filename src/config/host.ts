@@ -8,7 +8,6 @@ export interface InterfaceAddress {
   readonly interfaceName: string;
   readonly address: string;
   readonly family: 4 | 6;
-  readonly loopback: boolean;
 }
 
 /** Provides what is needed to read the settings: the environment, files and network addresses of this machine. */
@@ -90,11 +89,10 @@ function systemAddresses(): readonly InterfaceAddress[] {
   const first = defaultRouteInterface();
   const found = Object.entries(networkInterfaces()).flatMap(([interfaceName, addresses]) =>
     (addresses ?? []).map(
-      ({ address, family, internal }): InterfaceAddress => ({
+      ({ address, family }): InterfaceAddress => ({
         interfaceName,
         address,
         family: family === 'IPv4' ? 4 : 6,
-        loopback: internal,
       }),
     ),
   );

@@ -193,6 +193,9 @@ export type Parsed<Value> =
 const truths = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
 const falsehoods = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
 
+/** Whether Go's strconv.ParseBool reads this text as true. */
+export const isGoTrue = (text = ''): boolean => truths.has(text);
+
 /** Equivalent to Go's strconv.ParseBool. */
 export function parseGoBool(text: string): Parsed<boolean> {
   if (truths.has(text)) return { ok: true, value: true };

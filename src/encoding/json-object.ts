@@ -22,6 +22,29 @@ export const numberOf = <Given extends object>(object: Given, key: KeyOf<Given>)
   return typeof value === 'number' ? value : 0;
 };
 
+/** Returns an own member of a value that may not even be an object. */
+export const fieldOf = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null ? Object.getOwnPropertyDescriptor(value, name)?.value : undefined;
+
+export function textIn(value: unknown, name: string): string {
+  const text = fieldOf(value, name);
+  return typeof text === 'string' ? text : '';
+}
+
+export function listIn(value: unknown, name: string): readonly unknown[] {
+  const list = fieldOf(value, name);
+  return Array.isArray(list) ? list : [];
+}
+
+/** Returns null if the text is not JSON. */
+export function parseOrNull(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
 /** Returns all values with their paths, such as `retry.interval`. An empty object counts as one value. */
 export function flatValues(
   object: Readonly<Record<string, unknown>>,

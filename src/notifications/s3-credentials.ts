@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { fieldOf, parseOrNull } from '../encoding/json-object.ts';
 
 /** What a request to S3 is signed with. `sessionToken` is empty for permanent keys. */
 export interface S3Credentials {
@@ -136,13 +137,9 @@ export class MachineCredentials {
 }
 
 function credentialsInJson(text: string): Expiring {
-  let fields: Readonly<Record<string, unknown>> | null = null;
-  try {
-    fields = JSON.parse(text);
-  } catch {
-    // The error would quote the response, which may contain a part of the key.
-  }
-  return credentialsOf((name) => fields?.[name], 'Token');
+  // The error of the parser would quote the response, which may contain a part of the key.
+  const fields = parseOrNull(text);
+  return credentialsOf((name) => fieldOf(fields, name), 'Token');
 }
 
 function credentialsOf(field: (name: string) => unknown, tokenName: string): Expiring {

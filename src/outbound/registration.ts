@@ -1,4 +1,4 @@
-import { isJsonObject, numberOf, textOf } from '../encoding/json-object.ts';
+import { isJsonObject, numberOf, parseOrNull, textOf } from '../encoding/json-object.ts';
 
 /** File in the data directory of an outbound agent. It contains the private key. */
 export const REGISTRATION_FILE = 'registration.json';
@@ -20,12 +20,7 @@ export interface Registration {
 
 /** Returns null if the text is not a registration. */
 export function parseRegistration(text: string): Registration | null {
-  let given: unknown;
-  try {
-    given = JSON.parse(text);
-  } catch {
-    return null;
-  }
+  const given = parseOrNull(text);
   if (!isJsonObject(given) || !Array.isArray(given.instances)) return null;
   const [name, cluster] = [textOf(given, 'name'), textOf(given, 'cluster')];
   const [certificate, key] = [textOf(given, 'certificate'), textOf(given, 'key')];

@@ -17,6 +17,7 @@ import {
   FileDescriptorSetSchema,
 } from '@bufbuild/protobuf/wkt';
 import { credentials, Client as GrpcConnection, Metadata, status } from '@grpc/grpc-js';
+import { parseOrNull } from '../../encoding/json-object.ts';
 import { exchange, GrpcFailure, messagesOfAnySize } from '../plugins/grpc-exchange.ts';
 import { type Client, type Config, messageOf } from './client.ts';
 import { Connections } from './connections.ts';
@@ -82,12 +83,8 @@ function metadataOf(headers: string): Metadata {
 }
 
 function parseHeaders(text: string): readonly string[] {
-  try {
-    const headers: unknown = JSON.parse(text);
-    if (Array.isArray(headers) && headers.every((header) => typeof header === 'string')) return headers;
-  } catch {
-    // If the JSON is invalid, the error below reports it.
-  }
+  const headers = parseOrNull(text);
+  if (Array.isArray(headers) && headers.every((header) => typeof header === 'string')) return headers;
   throw new Error('Parsing headers failed');
 }
 

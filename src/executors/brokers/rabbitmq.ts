@@ -1,6 +1,6 @@
 import { type Channel, type ChannelModel, connect, type Message } from 'amqplib';
 import { decodeBase64 } from '../../encoding/bytes.ts';
-import { parseGoBool, quoteAsGo } from '../../encoding/go-text.ts';
+import { isGoTrue, quoteAsGo } from '../../encoding/go-text.ts';
 import { systemRoots } from '../../platform/system-roots.ts';
 import { DURABLE_IF_NEW } from '../../state/jobs/definition/broker-config.ts';
 import type { Client, ClientCall, Config } from './client.ts';
@@ -113,7 +113,7 @@ async function publishWatched(connection: Connection, config: Config, publishing
 
 function settingsOf(config: Config): Settings {
   const { url = '', 'queue.name': queue = '' } = config;
-  const isExclusive = isCreated(config) && isTrue(config['queue.exclusive']);
+  const isExclusive = isCreated(config) && isGoTrue(config['queue.exclusive']);
   const createsTransientQueue = isCreated(config) && !isExclusive && !isDurable(config);
   return { url, exclusiveQueue: isExclusive ? queue : '', createsTransientQueue };
 }
@@ -160,8 +160,8 @@ async function publish(
     if (await needsDeclaration(connection, config)) {
       await channel.assertQueue(queue, {
         durable: isDurable(config),
-        autoDelete: isTrue(config['queue.auto_delete']),
-        exclusive: isTrue(config['queue.exclusive']),
+        autoDelete: isGoTrue(config['queue.auto_delete']),
+        exclusive: isGoTrue(config['queue.exclusive']),
       });
     }
     // If another attempt has met an alarm on this connection, this one may have timed out meanwhile.
@@ -183,7 +183,7 @@ async function publish(
 /** True if the queue must be created. As in Dkron, any value of `queue.create` except "false" counts as true. */
 const isCreated = ({ 'queue.create': create }: Config): boolean => create !== undefined && create !== 'false';
 
-const isDurable = ({ 'queue.durable': durable }: Config): boolean => durable === DURABLE_IF_NEW || isTrue(durable);
+const isDurable = ({ 'queue.durable': durable }: Config): boolean => durable === DURABLE_IF_NEW || isGoTrue(durable);
 
 /** The broker refuses a durable declaration of a queue that exists, and isn't durable. */
 async function needsDeclaration({ model }: Connection, config: Config): Promise<boolean> {
@@ -202,11 +202,6 @@ async function hasQueue(channel: Channel, queue: string): Promise<boolean> {
   }
   await channel.close();
   return true;
-}
-
-function isTrue(text = ''): boolean {
-  const parsed = parseGoBool(text);
-  return parsed.ok && parsed.value;
 }
 
 function decode(encoded: string): Buffer {

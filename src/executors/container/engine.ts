@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
+import { fieldOf, parseOrNull, textIn } from '../../encoding/json-object.ts';
 import type { ContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import { interpreterOf } from '../../state/jobs/definition/script-config.ts';
 import type { AttemptRequest } from '../../state/jobs/executors.ts';
@@ -243,24 +244,8 @@ const authorization = ({ user, password }: Login, registry: string): string =>
     .replaceAll('+', '-')
     .replaceAll('/', '_');
 
-const fieldOf = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null ? Object.getOwnPropertyDescriptor(value, name)?.value : undefined;
-
-function textIn(value: unknown, name: string): string {
-  const text = fieldOf(value, name);
-  return typeof text === 'string' ? text : '';
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
-}
-
-const messageIn = (text: string): string => textIn(parsed(text), 'message');
-const errorIn = (line: string): string => (line.includes('"error') ? textIn(parsed(line), 'error') : '');
+const messageIn = (text: string): string => textIn(parseOrNull(text), 'message');
+const errorIn = (line: string): string => (line.includes('"error') ? textIn(parseOrNull(line), 'error') : '');
 
 const HEADER_BYTES = 8;
 const LENGTH_AT = 4;

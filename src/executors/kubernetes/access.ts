@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { fieldOf, listIn, textIn } from '../../encoding/json-object.ts';
 import { YamlText } from '../../encoding/yaml.ts';
 import { type CredentialSource, pluginCredentials, tokenFile } from './credentials.ts';
-import { fieldOf, listIn, textIn } from './fields.ts';
 
 /** How to reach a Kubernetes cluster, and as whom. */
 export interface ClusterAccess {

@@ -1,10 +1,10 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
+import { fieldOf, textIn } from '../../encoding/json-object.ts';
 import { limitTime } from '../../platform/time-limit.ts';
 import type { ClusterAccess } from './access.ts';
 import type { Credentials } from './credentials.ts';
-import { fieldOf, textIn } from './fields.ts';
 import { kubernetesLimits } from './limits.ts';
 import { TunnelAgent } from './tunnel.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { fieldOf, listIn, textIn } from './fields.ts';
+import { fieldOf, listIn, textIn } from '../../encoding/json-object.ts';
 import { kubernetesLimits } from './limits.ts';
 
 const limits = {

@@ -1,7 +1,7 @@
+import { fieldOf, listIn, textIn } from '../../encoding/json-object.ts';
 import { limitTime } from '../../platform/time-limit.ts';
 import { ApiRefusal, type Call, isForbidden, type KubernetesClient, type WatchEvent } from './client.ts';
 import { dryRun } from './dry-run.ts';
-import { fieldOf, listIn, textIn } from './fields.ts';
 import type { Job, KubernetesEvent } from './job-state.ts';
 import type { Pod } from './pod-state.ts';
 

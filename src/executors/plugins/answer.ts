@@ -1,4 +1,5 @@
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { parseOrNull } from '../../encoding/json-object.ts';
 import { pluginLimits } from './limits.ts';
 import type { PluginResult } from './types.ts';
 
@@ -162,10 +163,6 @@ export class ResponseLines {
 }
 
 function parse(line: Uint8Array): PluginMessage | null {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(line.buffer, line.byteOffset, line.length).toString());
-    return typeof value === 'object' && value !== null ? value : null;
-  } catch {
-    return null;
-  }
+  const value = parseOrNull(Buffer.from(line.buffer, line.byteOffset, line.length).toString());
+  return typeof value === 'object' ? value : null;
 }

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type Duplex, PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { parseOrNull } from '../../encoding/json-object.ts';
 import { oomProtection } from '../../platform/processes/oom-protection.ts';
 import { system } from '../../platform/system.ts';
 import { systemTimers } from '../../platform/timers.ts';
@@ -192,13 +193,7 @@ function end(run: HostRun): void {
  * Parses a message from the process. Returns null if it is invalid, which can occur if a child process of the plugin
  * writes to the inherited file descriptor.
  */
-function parse(line: string): FromHost | null {
-  try {
-    return JSON.parse(line) as FromHost;
-  } catch {
-    return null;
-  }
-}
+const parse = (line: string): FromHost | null => parseOrNull(line) as FromHost | null;
 
 /**
  * Returns the pipe to the process. Although the types say otherwise, it is undefined if the process couldn't be started

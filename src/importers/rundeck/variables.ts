@@ -5,19 +5,13 @@ import type { JobOption } from './options.ts';
 import { shellContexts } from './shell-contexts.ts';
 
 /** A word of a command as Rundeck splits it. Only quotes at the start of a word group it. */
-interface Word {
-  readonly written: string;
-  /** Without the quotes. */
-  readonly text: string;
-}
-
 const wordPattern = /(?:"(?:[^"]|"")*(?:"|$)[^\s"]*)+|(?:'(?:[^']|'')*(?:'|$)[^\s']*)+|\S+/g;
 
-function wordOf(written: string): Word {
+function withoutQuotes(written: string): string {
   const [quote] = /^['"]/.exec(written) ?? [];
-  if (quote === undefined) return { written, text: written };
+  if (quote === undefined) return written;
   const parts = new RegExp(`${quote}((?:[^${quote}]|${quote}${quote})*)${quote}?`, 'g');
-  return { written, text: written.replace(parts, (_, inner: string) => inner.replaceAll(quote + quote, quote)) };
+  return written.replace(parts, (_, inner: string) => inner.replaceAll(quote + quote, quote));
 }
 
 const groups = 'option|unquotedoption|secureOption|node|job|execution|globals|data|export|result|file|config|step';
@@ -114,13 +108,13 @@ export class Variables {
     );
     return text.replace(wordPattern, (written, at: number) => {
       if (!hasReference(written)) return written;
-      const word = wordOf(written);
-      if (contexts[at] !== 'plain' || (word.text === written && /['"]/.test(written)))
+      const word = withoutQuotes(written);
+      if (contexts[at] !== 'plain' || (word === written && /['"]/.test(written)))
         this.#job.reject(
           `Rundeck adds its own quotes to ${written}, so yours become part of the value: if they are not meant to, put the quotes around the whole word`,
         );
       this.#refuseCode(text.slice(0, at), written);
-      return this.#word(word.text);
+      return this.#word(word);
     });
   }
 
@@ -129,7 +123,7 @@ export class Variables {
     this.#refuseScriptTokens(text);
     const words = [...text.matchAll(wordPattern)].map(({ 0: written, index }) => {
       if (hasReference(written)) this.#refuseCode(text.slice(0, index), written);
-      return this.#word(wordOf(written).text, true).replace(/^~/, '\\~') || "''";
+      return this.#word(withoutQuotes(written), true).replace(/^~/, '\\~') || "''";
     });
     return words.join(' ');
   }
@@ -137,7 +131,7 @@ export class Variables {
   /** Converts the arguments of a script. Rundeck also quotes those that contain spaces or quotes. */
   arguments(text: string): string {
     this.#refuseScriptTokens(text);
-    const words = [...text.matchAll(wordPattern)].map(([written]) => wordOf(written).text);
+    const words = [...text.matchAll(wordPattern)].map(([written]) => withoutQuotes(written));
     return words.map((word) => (hasReference(word) || /[\s'"]/.test(word) ? this.#word(word) : word)).join(' ');
   }
 
@@ -228,7 +222,7 @@ const beforePattern = /(?:^|\s)(?:-i?(?:name|lname|path|wholename)|--(?:exclude|
 /** Returns the words with quotes that matter to a shell, but that Rundeck removes when it splits the command. */
 export const findRemovedQuotes = (command: string): readonly string[] =>
   [...command.matchAll(wordPattern)].flatMap(({ 0: written, index }) => {
-    const { text } = wordOf(written);
+    const text = withoutQuotes(written);
     if (text === written || hasReference(text) || text === '{}') return [];
     // Without its quotes, such a pattern also reaches the program, unless a file in the working directory matches it.
     if (beforePattern.test(command.slice(0, index)) && /^[\p{L}\d_./*?[\]+,:=@%-]+$/u.test(text)) return [];

@@ -19,13 +19,11 @@ export const privateAddress: InterfaceAddress = {
   interfaceName: 'eth0',
   address: '10.1.2.3',
   family: 4,
-  loopback: false,
 };
 export const loopbackAddress: InterfaceAddress = {
   interfaceName: 'lo',
   address: '127.0.0.1',
   family: 4,
-  loopback: true,
 };
 
 export function fakeConfigHost(machine: FakeMachine = {}): ConfigHost {

@@ -529,7 +529,7 @@ describe("Dkron's settings for repeated starts", () => {
 
 describe('the inbound address', () => {
   const machine: FakeMachine = {
-    addresses: [{ interfaceName: 'eth0', address: '10.0.0.7', family: 4, loopback: false }],
+    addresses: [{ interfaceName: 'eth0', address: '10.0.0.7', family: 4 }],
   };
 
   it.each<readonly [Flags, string]>([
