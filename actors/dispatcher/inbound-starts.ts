@@ -42,7 +42,7 @@ export class InboundStarts {
     if (keys === null || first === undefined) return failed(start, describeInvalidKey(secret));
     if (!start.executorConfig?.result_within) return { ...start, signing: { keys } };
     if (this.#baseUrl === '') return failed(start, 'the URL for the result is not known: set --inbound-url');
-    const token = resultToken(first, { job: start.job, execution: start.id });
+    const token = resultToken(first, { job: start.job, id: start.id });
     return { ...start, signing: { keys, resultUrl: `${this.#baseUrl}ping/${token}` } };
   }
 }

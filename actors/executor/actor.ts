@@ -275,16 +275,16 @@ class ExecutorActor implements Actor<ExecutorCommand> {
 
   /** Logs which jobs delay the shutdown. Without this message, a node that waits for hours would seem to hang. */
   #logWait({ awaited }: Worker): void {
-    const executions = awaited.length;
+    const count = awaited.length;
     const runningJobs = [...new Set(awaited.flatMap(({ job }) => job ?? []))];
     const { drainMs } = this.#config;
-    if (executions === 0 || drainMs === 0) return;
+    if (count === 0 || drainMs === 0) return;
     const until = new Date(this.#context.wallNow() + drainMs).toISOString();
     const named = runningJobs.slice(0, MAX_NAMED_JOBS).join(', ');
     const more = runningJobs.length > MAX_NAMED_JOBS ? ` and ${runningJobs.length - MAX_NAMED_JOBS} more` : '';
     this.#context.log.warn(
       `THE NODE WAITS FOR ITS RUNNING JOBS before it stops: ${named}${more}. It waits until the time in \`until\`, or up to 30 seconds after an internal fault. If the process is killed now, jobs without a keeper are lost (docs/operate/restarts-and-downtime.md)`,
-      { executions, until },
+      { executions: count, until },
     );
   }
 
@@ -318,14 +318,14 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     for (const message of this.#waiting.splice(0)) this.receive(message, null);
   }
 
-  #adopt(executions: readonly AdoptedAttempt[], { entries }: JournalContents): void {
-    const ids = new Set(executions.map(({ id }) => id));
+  #adopt(attempts: readonly AdoptedAttempt[], { entries }: JournalContents): void {
+    const ids = new Set(attempts.map(({ id }) => id));
     const { keepers } = this.#ports;
     this.#archive?.resume(ids);
     this.#ports.stopNotes?.retain([...ids]);
     if (keepers === undefined || ids.size === 0) return;
     this.#context.log.info('this node has taken over attempts from its keepers', { executions: ids.size });
-    this.#step({ type: 'adopt', executions });
+    this.#step({ type: 'adopt', attempts });
     for (const entry of entries.filter(({ id }) => ids.has(id)))
       this.#handles.set(entry.id, keepers.follow(entry.id, this.#keptEventsOf(entry)));
   }

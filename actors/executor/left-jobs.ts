@@ -56,7 +56,7 @@ async function stopContainers(
 ): Promise<void> {
   if (attempts.size === 0) return;
   const engine = new ContainerEngine(socket === '' ? defaultSockets : [socket]);
-  const found = await engine.list(`${labels.node}=${nodeKey}`, labels.execution);
+  const found = await engine.list(`${labels.node}=${nodeKey}`, labels.attempt);
   await Promise.all(
     [...found].map(async ([id, attempt]) => {
       if (!attempts.has(attempt)) return;

@@ -86,11 +86,11 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
           ),
         ];
   const result = [...problems, ...successes].join(', ') || 'no runs';
-  const jobLine = ({ error, problem }: JobGroup, { job, lastMs, recoveredMs, runs, execution }: GroupedJob): Line => {
+  const jobLine = ({ error, problem }: JobGroup, { job, lastMs, recoveredMs, runs, attemptId }: GroupedJob): Line => {
     const count = runs === 1 ? '' : `${counted(runs, 'run')}, last `;
     const end = recoveredMs === null ? '' : `, succeeded at ${times.at(recoveredMs)}`;
     const reason = error === null || error === 'Failed' ? '' : `: ${error}`;
-    const page = problem === null ? pageOf(job, execution) : pageOfProblem(problem);
+    const page = problem === null ? pageOf(job, attemptId) : pageOfProblem(problem);
     return { text: `- ${job} (${count}due at ${times.at(lastMs)}${end})${reason}`, page };
   };
   const part = (title: string, lines: readonly Line[], total = lines.length): readonly Line[] => {

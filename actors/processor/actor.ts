@@ -187,11 +187,11 @@ class ProcessorActor implements Actor<ProcessorMessage> {
     }
     // Another processor may have replaced the output, for example by the path of a file. Then nothing is missing.
     const missingBytes = pipeline.output === original ? droppedBytes + original.length - given.length : 0;
-    const execution = { ...attempt, output: given, droppedBytes: missingBytes };
+    const processed = { ...attempt, output: given, droppedBytes: missingBytes };
     const config = { ...processors[name], reporting_node: this.#config.nodeName };
     this.#context.arm(key, monoMs(this.#context.monoNow() + (processor.timeoutMs ?? outputLimits.processorMs)));
     try {
-      processor.process(execution, config, (output) => {
+      processor.process(processed, config, (output) => {
         this.#context.enter(() => {
           if (!this.#active.has(key) || pipeline.called !== call) return;
           if (output === null) this.#fail(name, pipeline);

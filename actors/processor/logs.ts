@@ -48,7 +48,7 @@ export function createLogProcessor({ log, stdout, stderr }: LogProcessorOptions)
 }
 
 /**
- * The processor `files` writes `<log_dir>/<execution id>.log` and stores the path of the file as the output. If the
+ * The processor `files` writes `<log_dir>/<attempt ID>.log` and stores the path of the file as the output. If the
  * file can't be written, the output itself is stored. (Dkron stores the path even then, and the output is lost.)
  */
 export function createFilesProcessor(log: Logger): Processor {

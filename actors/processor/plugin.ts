@@ -32,23 +32,23 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
   const logFailure = (job: string, reason: string): void =>
     log.error('a processor failed', { processor: name, job, reason });
   const call = async (
-    execution: ProcessedAttempt,
+    processed: ProcessedAttempt,
     config: StringMap,
     done: (output: Uint8Array | null) => void,
   ): Promise<void> => {
     runner ??= load();
-    const { job, node, runStamp, attempt, scheduledAtMs, success, output } = execution;
+    const { job, node, runStamp, attempt, scheduledAtMs, success, output } = processed;
     const { reporting_node, ...own } = config;
     const message = {
       job,
-      execution: execution.id,
+      execution: processed.id,
       group: String(runStamp),
       node,
       reporting_node,
       attempt,
       scheduled_at: new Date(scheduledAtMs).toISOString(),
-      started_at: isoTime(execution.startedAtNs),
-      finished_at: isoTime(execution.finishedAtNs),
+      started_at: isoTime(processed.startedAtNs),
+      finished_at: isoTime(processed.finishedAtNs),
       success,
       ...outputOf(output),
       config: own,
@@ -63,7 +63,7 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
     };
     // The ID of the attempt already identifies the processes of the job itself, so the plugin's processes need a
     // different one.
-    const id = `${execution.id}:${name}`;
+    const id = `${processed.id}:${name}`;
     const outputLimitBytes = Math.max(output.length, outputLimits.outputBytes);
     (await runner).run({ id, jobName: job, scheduledAtMs, attempt, message, outputLimitBytes }, { ended });
   };

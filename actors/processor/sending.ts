@@ -117,7 +117,7 @@ export const runOf = (attempt: ProcessedAttempt): NotifiedAttempt => ({
   finishedAtNs: attempt.finishedAtNs,
   outcome: attempt.success ? 'success' : 'failed',
   output: textOf(attempt.output),
-  executions: [],
+  attempts: [],
 });
 
 const notificationOf = (attempt: ProcessedAttempt): Notification =>

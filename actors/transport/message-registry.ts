@@ -190,7 +190,7 @@ const handedMessage = variants<HandedMessage>({
         output: text(),
         droppedBytes: optional(count()),
         measured: optional(measurements),
-        executions: listOf(struct(runState)),
+        attempts: listOf(struct(runState)),
         stop: later(nullable(stopReason)),
         cause: later(oneOf(...causes)),
         startedBy: later(startedBy),

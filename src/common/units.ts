@@ -17,7 +17,7 @@ export type Epoch = Brand<number, 'Epoch'>;
 export type NodeName = Brand<string, 'NodeName'>;
 /** Name of a job, which identifies it. */
 export type JobName = Brand<string, 'JobName'>;
-/** Unique id of an execution in Dkron's format: `<stamp>-<node>`. */
+/** Unique id of an attempt in Dkron's format: `<stamp>-<node>`. */
 export type AttemptId = Brand<string, 'AttemptId'>;
 /** Unique id of a run: a 19-digit integer, which Dkron calls `group`. */
 export type Stamp = Brand<bigint, 'Stamp'>;
@@ -47,7 +47,7 @@ export function stampOfText(id: string): Stamp | null {
   return stamp(digits.reduce((sum, digit) => sum * BigInt(ID_RADIX) + digit, 0n));
 }
 
-/** Builds an execution id in Dkron's format: `<stamp>-<node>`. */
+/** Builds an attempt id in Dkron's format: `<stamp>-<node>`. */
 export const attemptIdOf = (at: Stamp, node: NodeName): AttemptId => `${at}-${node}` as AttemptId;
 /** Returns the stamp in an attempt id, which is the unique number before the node's name. */
 export const stampOf = (id: AttemptId): Stamp => stamp(BigInt(id.slice(0, id.indexOf('-'))));

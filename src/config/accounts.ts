@@ -253,7 +253,7 @@ const isWebUrl = (text: string): boolean => /^https?:\/\/[^/]/.test(text) && URL
  */
 function templateProblem(template: string): string | null {
   const times = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome: 'success', node: nodeName('n') } as const;
-  const run = { ...times, job: jobName('j'), id: '1-n', runStamp: stamp(1n), attempt: 1, output: '', executions: [] };
+  const run = { ...times, job: jobName('j'), id: '1-n', runStamp: stamp(1n), attempt: 1, output: '', attempts: [] };
   try {
     compileTemplate(template)(templateData(run, nodeName('n')));
     return null;

@@ -20,7 +20,7 @@ export interface NotifiedAttempt
   /** Whether the attempt was recorded as lost before its node reported that it has succeeded. */
   readonly isCorrected?: boolean;
   /** All stored attempts of the same run, including this one. */
-  readonly executions: readonly Pick<NotifiedAttempt, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+  readonly attempts: readonly Pick<NotifiedAttempt, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
 }
 
 type TellTime = (phrase: (times: LocalTimes) => string) => string;

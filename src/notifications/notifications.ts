@@ -15,7 +15,7 @@ import type { Notification, NotifiedAttempt } from './notification.ts';
 import { pageOfProblem, titleOfCause } from './problem-titles.ts';
 import type { TemplateData } from './template.ts';
 
-/** Converts a time for templates. As in Dkron, an unfinished execution has Go's zero time, which is in year 1. */
+/** Converts a time for templates. As in Dkron, an unfinished attempt has Go's zero time, which is in year 1. */
 export const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596_800_000_000_000n : ns);
 
 /**
@@ -24,7 +24,7 @@ export const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596
 export function templateData(run: NotifiedAttempt, reportingNode: NodeName): TemplateData {
   const [startTime, finishedAt] = [timeOf(run.startedAtNs), timeOf(run.finishedAtNs)];
   const success = run.outcome === 'success';
-  const members = run.executions.map(
+  const members = run.attempts.map(
     (each) =>
       `\t[Node]: ${each.node} [Start]: ${timeOf(each.startedAtNs)} [End]: ${timeOf(each.finishedAtNs)} ` +
       `[Success]: ${each.outcome === 'success'}\n`,

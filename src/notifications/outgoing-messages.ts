@@ -165,7 +165,7 @@ export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName
     output: '"',
     ...times,
     outcome: 'success',
-    executions: [],
+    attempts: [],
   };
   // A webhook's URL may consist only of a secret, so the sample value for secrets must be a valid URL.
   const secretOf = (): string => 'https://example.com/';

@@ -23,7 +23,7 @@ import { capital, titleOfCause, titleOfProblem } from './problem-titles.ts';
 /** A job in a group. */
 export interface GroupedJob extends TroubledJob {
   /** The last failed attempt. Null if it is no longer stored. */
-  readonly execution: AttemptId | null;
+  readonly attemptId: AttemptId | null;
 }
 
 /** The jobs of a report whose last failed or missed runs belong to the same problem. */
@@ -61,8 +61,8 @@ export function* groupByProblem(state: Sources, all: readonly TroubledJob[]): Ti
     const error = title?.slice(0, MAX_ERROR_CHARACTERS) ?? null;
     const group = groups.get(`${status} ${key}`) ?? { status, problem: problem?.id ?? null, error, jobs: [] };
     groups.set(`${status} ${key}`, group);
-    const execution = record === undefined ? null : attemptIdOf(record.stamp, record.node);
-    group.jobs.push({ ...job, execution, recoveredMs: recoveryOf(state, job) });
+    const attemptId = record === undefined ? null : attemptIdOf(record.stamp, record.node);
+    group.jobs.push({ ...job, attemptId, recoveredMs: recoveryOf(state, job) });
   }
   return [...groups.values()];
 }

@@ -20,10 +20,10 @@ const encode = (text: string): string =>
 export function outputUrl(
   { endpoint, bucket, isBucketInHost, prefix }: S3Account,
   job: string,
-  executionId: string,
+  attemptId: string,
 ): URL {
   const folder = prefix.split('/').filter((part) => part !== '');
-  const path = [...(isBucketInHost ? [] : [bucket]), ...folder, job, `${executionId}.log`].map(encode).join('/');
+  const path = [...(isBucketInHost ? [] : [bucket]), ...folder, job, `${attemptId}.log`].map(encode).join('/');
   const url = new URL(`${endpoint.replace(/\/+$/, '')}/${path}`);
   if (isBucketInHost) url.hostname = `${bucket}.${url.hostname}`;
   return url;

@@ -21,7 +21,7 @@ const OUTPUT_BEFORE_RESULT_BYTES = 64 << 10;
 /** A message that may be large. `live`, `soFar` and `last` are the parts of an output. */
 export interface BulkMessage {
   readonly kind: 'result' | 'live' | 'soFar' | 'last';
-  readonly execution: AttemptId;
+  readonly attempt: AttemptId;
   readonly server: NodeName;
   readonly message: Uint8Array;
 }
@@ -62,7 +62,7 @@ export class Outbox {
   add(given: BulkMessage, nowMs: MonoMs): void {
     const added = { ...given, sentBytes: 0 };
     if (this.#isRepetition(given)) return;
-    if (given.kind === 'result') this.#results.push(...this.#takeOutputOf(given.execution), added);
+    if (given.kind === 'result') this.#results.push(...this.#takeOutputOf(given.attempt), added);
     else this.#addOutput(added);
     this.#send(nowMs);
   }
@@ -83,22 +83,21 @@ export class Outbox {
   committed(attempts: readonly AttemptId[]): void {
     if (this.#results.length === 0) return;
     const stored = new Set(attempts);
-    this.#results = this.#results.filter(({ execution, sentBytes }) => sentBytes > 0 || !stored.has(execution));
+    this.#results = this.#results.filter(({ attempt, sentBytes }) => sentBytes > 0 || !stored.has(attempt));
   }
 
   /** The executor repeats a result until it is stored, and sends the output so far for each new follower. */
-  #isRepetition({ kind, execution, server }: BulkMessage): boolean {
-    const isSame = (one: BulkMessage): boolean =>
-      one.execution === execution && one.kind === kind && one.server === server;
+  #isRepetition({ kind, attempt, server }: BulkMessage): boolean {
+    const isSame = (one: BulkMessage): boolean => one.attempt === attempt && one.kind === kind && one.server === server;
     if (kind === 'soFar') return this.#outputs.some(isSame);
     return kind === 'result' && (this.#results.some(isSame) || this.#shipments.some(({ last }) => isSame(last)));
   }
 
   /** Removes the waiting output of an attempt. Returns it if it is short enough to be sent before the result. */
   #takeOutputOf(attempt: AttemptId): readonly Waiting[] {
-    const isOwn = (one: Waiting): boolean => one.execution === attempt && one.sentBytes === 0;
+    const isOwn = (one: Waiting): boolean => one.attempt === attempt && one.sentBytes === 0;
     const own = this.#outputs.filter(isOwn);
-    const hasBegun = this.#outputs.some((one) => one.execution === attempt && one.sentBytes > 0);
+    const hasBegun = this.#outputs.some((one) => one.attempt === attempt && one.sentBytes > 0);
     this.#outputs = this.#outputs.filter((one) => !isOwn(one));
     return hasBegun || sizeOf(own) > OUTPUT_BEFORE_RESULT_BYTES ? [] : own;
   }

@@ -106,7 +106,7 @@ function findTarget(services: InboundServices, secret: string): Result<Target> {
   const key = openSecret(services, keyName);
   if (!key.ok) return failure(key.failure.code);
   const isValid = isResultTokenOf(secret, named, readSigningKeys(key.value) ?? []);
-  return isValid ? { ok: true, value: { job, attempt: named.execution as AttemptId } } : failure('url_not_found');
+  return isValid ? { ok: true, value: { job, attempt: named.id as AttemptId } } : failure('url_not_found');
 }
 
 function commandOf(call: Call, secret: string, suffix: string, { job, attempt }: Target, services: InboundServices) {

@@ -110,9 +110,9 @@ export function keyOf(write: JournalWrite): string {
     case 'term':
       return write.type;
     case 'entry':
-      return `execution ${write.entry.id}`;
+      return `attempt ${write.entry.id}`;
     case 'forget':
-      return `execution ${write.id}`;
+      return `attempt ${write.id}`;
     default:
       return assertNever(write);
   }

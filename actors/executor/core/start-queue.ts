@@ -44,7 +44,7 @@ export class StartQueue {
 
   add(start: AttemptStart, now: Now): void {
     const { id, scheduledAtMs, cause, attempt } = start;
-    assert(!this.#underWay.has(id), 'an execution must only be started once');
+    assert(!this.#underWay.has(id), 'an attempt must only be started once');
     const untilDueMs = cause === 'schedule' && attempt === 1 ? msUntil(scheduledAtMs, now.wallNs) : 0;
     const delayMs = untilDueMs <= slightlyBehindMs ? Math.ceil(untilDueMs) : 0;
     const ticket = {

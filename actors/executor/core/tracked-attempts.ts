@@ -70,10 +70,10 @@ export function trackedFrom(entry: JournalEntry): TrackedAttempt {
 }
 
 export function checkTracked(id: AttemptId, held: TrackedAttempt, epoch: Epoch): void {
-  assert(held.entry.id === id, 'an execution must be stored under its own ID');
+  assert(held.entry.id === id, 'an attempt must be stored under its own ID');
   assert(
     (held.phase === 'finished') === (held.entry.end !== null),
-    "an execution must have a result if it is finished, and none if it isn't",
+    "an attempt must have a result if it is finished, and none if it isn't",
   );
   if (held.phase === 'journalling') assert(held.start.epoch === epoch, 'a start must belong to the current epoch');
 }
@@ -137,7 +137,7 @@ function describeInterrupted(all: readonly Interrupted[], limitBytes: number): W
 
 /**
  * The output in Dkron's format: the error line, if any, followed by the last part of what the job wrote. If somebody
- * has stopped the execution, it counts as failed regardless of its exit code, and a line at the end says that it was
+ * has stopped the attempt, it counts as failed regardless of its exit code, and a line at the end says that it was
  * stopped.
  */
 export function createWorkEnd(
@@ -334,7 +334,7 @@ export class LeasedWork {
   }
 
   /**
-   * Returns the executions that must end before `start` may begin. The leader assumes that they have already ended,
+   * Returns the attempts that must end before `start` may begin. The leader assumes that they have already ended,
    * otherwise it would not have launched the job again. As in Dkron, only scheduled runs must not overlap: manual runs
    * and child jobs may.
    */

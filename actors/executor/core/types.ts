@@ -116,7 +116,7 @@ export interface EndedInput {
 
 export type WorkerInput =
   /** Must be the first input. */
-  | { readonly type: 'adopt'; readonly executions: readonly AdoptedAttempt[] }
+  | { readonly type: 'adopt'; readonly attempts: readonly AdoptedAttempt[] }
   /** The attempt runs in a keeper, so a handover doesn't wait for it. */
   | { readonly type: 'kept'; readonly id: AttemptId }
   /** The keeper of the attempt has died, and the processes of the attempt have been killed. */

@@ -325,7 +325,7 @@ export class Worker {
         this.#start(input.term, input.start, now, out);
         break;
       case 'stopExecution':
-        this.#stopExecution(input.id, input.reason, input.graceMs, out);
+        this.#stopAttempt(input.id, input.reason, input.graceMs, out);
         break;
       case 'committed':
         this.#committed(input.ids, now, out);
@@ -372,7 +372,7 @@ export class Worker {
         this.#ended(input, now, out);
         break;
       case 'adopt':
-        for (const attempt of input.executions) this.#adopt(attempt, now);
+        for (const attempt of input.attempts) this.#adopt(attempt, now);
         this.#extendGuard(now, out);
         break;
       case 'kept':
@@ -457,17 +457,17 @@ export class Worker {
       const waits = this.#starts.isWaiting(id) || this.#journal.has({ type: 'entry', entry: held.entry });
       assert(
         held.phase !== 'journalling' || waits,
-        'an execution in the journalling phase must be in the start queue or in the journal writer',
+        'an attempt in the journalling phase must be in the start queue or in the journal writer',
       );
       const mayRun = !this.#stop.isDone || (this.hasHandedOver && held.phase === 'running' && held.isKept === true);
-      assert(mayRun || !isOpen(held.phase), 'only executions that were handed over may be running after the stop');
+      assert(mayRun || !isOpen(held.phase), 'only attempts that were handed over may be running after the stop');
     }
   }
 
   #adopt(adopted: AdoptedAttempt, now: Now): void {
     const { id, outputLimitBytes } = adopted;
     const held = this.#attempts.get(id);
-    assert(held?.phase === 'interrupted', 'only an execution without a result in the journal may be taken over');
+    assert(held?.phase === 'interrupted', 'only an attempt without a result in the journal may be taken over');
     const { entry } = held;
     this.#attempts.set(id, { phase: 'running', entry, outputLimitBytes, stop: null, isKept: true });
     if (!adopted.needsLease || adopted.hasEnded || entry.job === null) return;
@@ -487,7 +487,7 @@ export class Worker {
 
   #keeperLost(id: AttemptId, written: Written | undefined): void {
     const held = this.#attempts.get(id);
-    assert(held?.phase === 'running', 'only a running execution can lose its keeper');
+    assert(held?.phase === 'running', 'only a running attempt can lose its keeper');
     this.#attempts.set(id, { phase: 'interrupted', entry: held.entry, written });
     this.#starts.over(id);
     this.#live.drop(id);
@@ -612,7 +612,7 @@ export class Worker {
 
   #record(id: AttemptId, now: Now): void {
     const held = this.#attempts.get(id);
-    assert(held?.phase === 'journalling', 'an execution in the start queue must be in the journalling phase');
+    assert(held?.phase === 'journalling', 'an attempt in the start queue must be in the journalling phase');
     held.entry = { ...held.entry, startedAtNs: now.wallNs };
     this.#journal.add({ type: 'entry', entry: held.entry });
   }
@@ -621,7 +621,7 @@ export class Worker {
    * Only the first stop request and its reason count. But a later shutdown of the node can still shorten the time until
    * SIGKILL.
    */
-  #stopExecution(id: AttemptId, reason: StopCause, graceMs: number, out: WorkerEffect[]): void {
+  #stopAttempt(id: AttemptId, reason: StopCause, graceMs: number, out: WorkerEffect[]): void {
     const held = this.#attempts.get(id);
     if (held === undefined || !('stop' in held) || (held.stop !== null && reason !== 'node')) return;
     held.stop ??= reason;
@@ -670,7 +670,7 @@ export class Worker {
   }
 
   #revoke(id: AttemptId, out: WorkerEffect[]): void {
-    if (this.#leased.revoke(id)) this.#stopExecution(id, 'node', executorLimits.leaseStopMs, out);
+    if (this.#leased.revoke(id)) this.#stopAttempt(id, 'node', executorLimits.leaseStopMs, out);
   }
 
   /**
@@ -749,7 +749,7 @@ export class Worker {
   #ended(input: EndedInput, now: Now, out: WorkerEffect[]): void {
     const { id, result, kept } = input;
     const held = this.#attempts.get(id);
-    assert(held?.phase === 'running', 'an execution must end exactly once, after its start');
+    assert(held?.phase === 'running', 'an attempt must end exactly once, after its start');
     const { result: reported, stop } = judgeEnd(input, {
       stop: this.#progress.get(id)?.isStopRefused === true ? null : held.stop,
       isRevoked: this.#leased.isRevoked(id),
@@ -805,7 +805,7 @@ export class Worker {
     if (this.#hasLosses) this.#report(out);
     if (this.#handover.isWanted) this.#continueHandover(now, out);
     if (this.#stop.tryEndDrain(now.monoMs)) {
-      for (const { id } of this.awaited) this.#stopExecution(id, 'node', this.#options.stopGraceMs, out);
+      for (const { id } of this.awaited) this.#stopAttempt(id, 'node', this.#options.stopGraceMs, out);
     }
     for (const id of this.#starts.takeNext(now)) this.#record(id, now);
     if (this.#stop.isWanted) this.#journal.expedite();

@@ -22,7 +22,7 @@ export function startWork(
   events: AttemptEvents,
 ): AttemptHandle {
   const executor = executors.get(name);
-  assert(executor !== undefined, 'only executions with a known executor may be started');
+  assert(executor !== undefined, 'only attempts with a known executor may be started');
   const recorded = recording === null ? events : recordOutput(recording, events);
   const judged: AttemptEvents = {
     ...recorded,

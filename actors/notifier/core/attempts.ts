@@ -32,7 +32,7 @@ export const outputText = (output: Uint8Array): string => decoder.decode(output)
 
 export const idOf = ({ stamp, node }: AttemptRecord): string => attemptIdOf(stamp, node);
 
-/** `executions`: all stored attempts of the same run. */
+/** `attempts`: all stored attempts of the same run. */
 export const withOutput = (
   record: AttemptRecord,
   output: Uint8Array,
@@ -42,7 +42,7 @@ export const withOutput = (
     id: idOf(record),
     job: jobOfInstance(record.job),
     outcome: record.state.result,
-    executions: attempts.map(summaryOf),
+    attempts: attempts.map(summaryOf),
     output: outputText(quotableOutput(output, record.printedPasswords)),
     isTrial: isTrialRun(record),
     ...(firstResultOf(record) === 'lost' && hasSucceeded(record) && { isCorrected: true }),
@@ -56,7 +56,7 @@ const summaryOf = ({ node, startedAtNs, finishedAtNs, state }: AttemptRecord) =>
 });
 
 /** Completes an attempt that isn't read from its record. It counts as the only one of its run. */
-export function soleAttempt(known: Omit<NotifiedAttempt, 'executions'>): NotifiedAttempt {
+export function soleAttempt(known: Omit<NotifiedAttempt, 'attempts'>): NotifiedAttempt {
   const { node, outcome, startedAtNs, finishedAtNs } = known;
-  return { ...known, job: jobOfInstance(known.job), executions: [{ node, outcome, startedAtNs, finishedAtNs }] };
+  return { ...known, job: jobOfInstance(known.job), attempts: [{ node, outcome, startedAtNs, finishedAtNs }] };
 }

@@ -150,9 +150,9 @@ class UplinkActor implements Actor<UplinkCommand> {
   #send(server: NodeName, { to, replyTo, body }: Envelope, message: Uint8Array): boolean {
     const event = to === 'dispatcher' && replyTo === undefined ? (body as WorkerEvent) : null;
     if (event?.type === 'executionFinished')
-      return this.#core.sendBulk(this.#now(), { kind: 'result', execution: event.id, server, message });
+      return this.#core.sendBulk(this.#now(), { kind: 'result', attempt: event.id, server, message });
     if (event?.type === 'outputChunk')
-      return this.#core.sendBulk(this.#now(), { kind: event.part, execution: event.id, server, message });
+      return this.#core.sendBulk(this.#now(), { kind: event.part, attempt: event.id, server, message });
     return this.#core.send(server, message);
   }
 

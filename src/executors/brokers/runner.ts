@@ -122,7 +122,7 @@ export class ClientsRunner implements PluginRunner {
 }
 
 /**
- * Returns the time limit of an execution in ms. The job's setting is in seconds, as for Dkron's `http` and `grpc`
+ * Returns the time limit of an attempt in ms. The job's setting is in seconds, as for Dkron's `http` and `grpc`
  * executors.
  */
 function timeoutOf({ timeout = '' }: Config, kind: ClientKind): number {

@@ -283,14 +283,14 @@ export class LogFrames {
 }
 
 /** The labels of a container. With them, a node finds its own containers after a restart. */
-export const labels = { node: 'carillon.node', execution: 'carillon.execution', job: 'carillon.job' } as const;
+export const labels = { node: 'carillon.node', attempt: 'carillon.execution', job: 'carillon.job' } as const;
 
 /**
  * The name of a container. It shows in `docker ps` which attempt the container belongs to. Characters that are not
  * allowed in container names are replaced.
  */
-export const containerName = ({ executionId }: AttemptRequest): string =>
-  `carillon-${executionId.replace(/[^\w.-]/g, '_')}`;
+export const containerName = ({ executionId: attemptId }: AttemptRequest): string =>
+  `carillon-${attemptId.replace(/[^\w.-]/g, '_')}`;
 
 /** The name of a job's script in the root folder of its container. */
 export const scriptNameOf = ({ jobName, config }: AttemptRequest): string =>
@@ -299,7 +299,7 @@ export const scriptNameOf = ({ jobName, config }: AttemptRequest): string =>
 /** The body of `POST /containers/create` in the Docker API. */
 export function containerBody(config: ContainerConfig, request: AttemptRequest, nodeKey: string): unknown {
   const { mounts, network, memoryBytes, nanoCpus } = config;
-  const { executionId, jobName } = request;
+  const { executionId: attemptId, jobName } = request;
   const scriptPath = config.script === null ? [] : [`/${scriptNameOf(request)}`];
   return {
     Image: config.image,
@@ -310,7 +310,7 @@ export function containerBody(config: ContainerConfig, request: AttemptRequest, 
     Env: [...jobEnvironment(new Map(), request, '')].map((entry) => entry.join('=')),
     WorkingDir: config.workingDirectory,
     User: config.user,
-    Labels: { [labels.node]: nodeKey, [labels.execution]: executionId, [labels.job]: jobName },
+    Labels: { [labels.node]: nodeKey, [labels.attempt]: attemptId, [labels.job]: jobName },
     HostConfig: {
       ...mountsOf(mounts),
       ...(network === '' ? {} : { NetworkMode: network }),

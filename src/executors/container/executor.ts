@@ -48,7 +48,7 @@ interface ContainerExecutorOptions {
   readonly stopGraceMs: number;
   readonly timers?: Timers;
   /** Whether another process of this node is responsible for the container of an attempt that wasn't started here. */
-  readonly isForeign?: (executionId: string) => boolean;
+  readonly isForeign?: (attemptId: string) => boolean;
 }
 
 /** Runs jobs as Docker or Podman containers (see docs/reference/executors.md). */
@@ -61,8 +61,8 @@ class ContainerExecutor implements Executor {
   readonly #nodeKey: string;
   readonly #timers: Timers;
   readonly #stopGraceMs: number;
-  readonly #running = new Map<string, { readonly execution: ContainerAttempt; readonly ended: Promise<void> }>();
-  readonly #isForeign: (executionId: string) => boolean;
+  readonly #running = new Map<string, { readonly attempt: ContainerAttempt; readonly ended: Promise<void> }>();
+  readonly #isForeign: (attemptId: string) => boolean;
   /** Ended attempts whose containers may still exist. */
   readonly #left = new Set<string>();
   #sweep: Promise<void> | null = null;
@@ -81,29 +81,29 @@ class ContainerExecutor implements Executor {
   }
 
   start(request: AttemptRequest, events: AttemptEvents): AttemptHandle {
-    const { executionId } = request;
-    const execution = new ContainerAttempt(request, events, {
+    const { executionId: attemptId } = request;
+    const attempt = new ContainerAttempt(request, events, {
       engine: this.#engine,
       timers: this.#timers,
       nodeKey: this.#nodeKey,
       stopGraceMs: this.#stopGraceMs,
     });
-    const ended = execution.run().then(() => {
-      this.#running.delete(executionId);
-      if (!execution.mayBeLeft) return;
-      this.#left.add(executionId);
+    const ended = attempt.run().then(() => {
+      this.#running.delete(attemptId);
+      if (!attempt.mayBeLeft) return;
+      this.#left.add(attemptId);
       void this.#removeLeftovers();
     });
-    this.#running.set(executionId, { execution, ended });
-    return execution;
+    this.#running.set(attemptId, { attempt, ended });
+    return attempt;
   }
 
-  killOrphan(_executionId: string, _process: unknown, done: () => void): void {
+  killOrphan(_attemptId: string, _process: unknown, done: () => void): void {
     void this.#removeLeftovers().then(done);
   }
 
   close(done: () => void): void {
-    for (const { execution } of this.#running.values()) execution.stop(0);
+    for (const { attempt } of this.#running.values()) attempt.stop(0);
     void Promise.all([...this.#running.values()].map(({ ended }) => ended)).then(() => {
       this.#isClosed = true;
       this.#endPause();
@@ -131,7 +131,7 @@ class ContainerExecutor implements Executor {
     ) {
       try {
         this.#sweepsAgain = false;
-        const found = await this.#engine.list(`${labels.node}=${this.#nodeKey}`, labels.execution);
+        const found = await this.#engine.list(`${labels.node}=${this.#nodeKey}`, labels.attempt);
         for (const [id, attempt] of found) {
           if (this.#running.has(attempt)) continue;
           if (!this.#left.has(attempt) && this.#isForeign(attempt)) continue;

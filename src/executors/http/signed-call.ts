@@ -14,14 +14,14 @@ export class SignedCall {
   readonly #headers: readonly string[];
 
   constructor(request: AttemptRequest, signing: Signing) {
-    const { config, run, executionId } = request;
+    const { config, run, executionId: attemptId } = request;
     const method = config.method || 'POST';
     const hasDefaultBody = (config.body ?? '') === '' && !/^(?:GET|HEAD)$/i.test(method);
     const own = parseHeaders(config.headers ?? '');
     const hasType = own.ok && own.headers.has('Content-Type');
     const { resultUrl } = signing;
     this.#signing = signing;
-    this.#id = run?.id ?? executionId;
+    this.#id = run?.id ?? attemptId;
     this.#headers = [
       ...(hasDefaultBody && !hasType ? ['Content-Type', 'application/json'] : []),
       ...(hasDefaultBody || resultUrl === undefined ? [] : ['Carillon-Result-Url', resultUrl]),

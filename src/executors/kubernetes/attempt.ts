@@ -233,7 +233,7 @@ export class KubernetesAttempt implements AttemptHandle {
 
   /** Creates the Job, unless it exists or has existed. */
   async #create(job: JobRequests, config: KubernetesConfig): Promise<void> {
-    const { earlierStart, executionId } = this.#request;
+    const { earlierStart, executionId: attemptId } = this.#request;
     const unavailable = this.#patience();
     // If an agent has failed before it could report its Job, only the events show that there was one.
     const hasExisted = earlierStart === 'certain' || (earlierStart === 'possible' && (await hadPod(job)));
@@ -243,7 +243,7 @@ export class KubernetesAttempt implements AttemptHandle {
     const created = hasExisted || this.#killAtMs !== null ? null : await job.create(manifests.job, unavailable);
     const found = created ?? (await job.read(unavailable));
     if (found === null) return;
-    if (found.metadata.annotations?.[keyOfAttempt] !== executionId)
+    if (found.metadata.annotations?.[keyOfAttempt] !== attemptId)
       throw new Error(`the Kubernetes Job ${job.name} already exists, but doesn't belong to this attempt`);
     if (manifests.secret === null || found.spec?.suspend !== true) return;
     // From here on, the Job must be removed even if the run fails. A suspended Job would never expire.

@@ -30,24 +30,24 @@ class KubernetesExecutor implements Executor {
   }
 
   start(request: AttemptRequest, events: AttemptEvents): AttemptHandle {
-    const { executionId } = request;
+    const { executionId: attemptId } = request;
     const attempt = new KubernetesAttempt(request, events, this.#options, (cluster) => this.#client(cluster));
-    this.#running.set(executionId, attempt);
+    this.#running.set(attemptId, attempt);
     void attempt.run().then((hasEnded) => {
-      this.#running.delete(executionId);
-      if (hasEnded) this.#ended.set(executionId, attempt);
+      this.#running.delete(attemptId);
+      if (hasEnded) this.#ended.set(attemptId, attempt);
     });
     return attempt;
   }
 
-  release(executionId: string): void {
-    this.#running.get(executionId)?.release();
-    this.#ended.delete(executionId);
+  release(attemptId: string): void {
+    this.#running.get(attemptId)?.release();
+    this.#ended.delete(attemptId);
   }
 
-  settled(executionId: string): void {
-    const attempt = this.#ended.get(executionId);
-    this.#ended.delete(executionId);
+  settled(attemptId: string): void {
+    const attempt = this.#ended.get(attemptId);
+    this.#ended.delete(attemptId);
     void attempt?.remove(this.#closing.signal);
   }
 

@@ -28,13 +28,16 @@ const hashOf = (text: string, length: number): string =>
  * The name of the Kubernetes Job for an attempt. It begins with the name of the Carillon job. Every agent derives the
  * same name, so that an attempt never has two Jobs.
  */
-export function kubernetesJobName({ executionId, jobName }: Pick<AttemptRequest, 'executionId' | 'jobName'>): string {
+export function kubernetesJobName({
+  executionId: attemptId,
+  jobName,
+}: Pick<AttemptRequest, 'executionId' | 'jobName'>): string {
   const readable = jobName
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-|-$/g, '')
     .slice(0, maxNameLength - 20);
-  return `${readable === '' || /^\d/.test(readable) ? 'job-' : ''}${readable}-${hashOf(executionId, 12)}`.replace(
+  return `${readable === '' || /^\d/.test(readable) ? 'job-' : ''}${readable}-${hashOf(attemptId, 12)}`.replace(
     /-+/g,
     '-',
   );
@@ -75,16 +78,16 @@ export function createManifests(
   isRestricted = false,
 ): Manifests {
   const name = kubernetesJobName(request);
-  const { variables = {}, executionId, jobName } = request;
+  const { variables = {}, executionId: attemptId, jobName } = request;
   const hasSecrets = Object.keys(variables).length > 0;
   const metadata = {
     name,
     labels: {
       'app.kubernetes.io/managed-by': 'carillon',
       [jobKey]: labelOf(jobName),
-      [keyOfAttempt]: labelOf(executionId),
+      [keyOfAttempt]: labelOf(attemptId),
     },
-    annotations: { [jobKey]: jobName, [keyOfAttempt]: executionId },
+    annotations: { [jobKey]: jobName, [keyOfAttempt]: attemptId },
   };
   // These variables come first, so that the variables in the template can refer to them.
   const environment = [

@@ -9,7 +9,7 @@ import type { Measurements } from '../../state/runs/attempts/attempt-result.ts';
 import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
 import { timeLimitOf } from '../../state/runs/attempts/endings.ts';
 import { attemptLimits } from '../limits.ts';
-import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
+import { ATTEMPT_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { endText, launchErrorText, type ShellJob, shellCodeOf, signalText } from './job.ts';
 import { ProcessTree } from './process-tree.ts';
 import { describeRedirectedErrors } from './redirected-errors.ts';
@@ -51,7 +51,7 @@ export interface AttemptTools {
 }
 
 /** Returns the environment variable that all processes of an attempt have in common, as `NAME=value`. */
-const markOf = (executionId: string): string => `${EXECUTION_ID_VARIABLE}=${executionId}`;
+const markOf = (attemptId: string): string => `${ATTEMPT_ID_VARIABLE}=${attemptId}`;
 
 const ownerOf = (nodeKey: string): string | undefined =>
   nodeKey === '' ? undefined : `${NODE_KEY_VARIABLE}=${nodeKey}`;
@@ -64,12 +64,12 @@ const ownerOf = (nodeKey: string): string | undefined =>
 export function findOrphan(
   table: ProcessTable,
   nodeKey: string,
-  executionId: string,
+  attemptId: string,
   main: ProcessIdentity | null,
 ): ProcessTree | null {
   if (main !== null && main.bootId !== table.identify(main.pid).bootId) return null;
   const owner = ownerOf(nodeKey);
-  return new ProcessTree(table, { mark: markOf(executionId), owner, root: main, groupOutlivesRoot: false });
+  return new ProcessTree(table, { mark: markOf(attemptId), owner, root: main, groupOutlivesRoot: false });
 }
 
 const NEWLINE = 10;

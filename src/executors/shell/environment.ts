@@ -43,7 +43,7 @@ function variablesOfAgentsUser(): readonly (readonly [name: string, value: strin
 }
 
 /** Contains the ID of the attempt. All its processes inherit this variable, so the node can find them. */
-export const EXECUTION_ID_VARIABLE = 'CARILLON_EXECUTION_ID';
+export const ATTEMPT_ID_VARIABLE = 'CARILLON_EXECUTION_ID';
 
 /**
  * Contains the ID of the node's data directory. It distinguishes the processes of this node from those of other nodes
@@ -60,7 +60,7 @@ export const BODY_VARIABLE = 'CARILLON_WEBHOOK_BODY';
 /** Variables that Carillon sets for each job. A job can only override `CARILLON_NODE`. */
 export const jobVariables: readonly string[] = [
   'CARILLON_JOB_NAME',
-  EXECUTION_ID_VARIABLE,
+  ATTEMPT_ID_VARIABLE,
   'CARILLON_NODE',
   NODE_KEY_VARIABLE,
   'CARILLON_SCHEDULED_AT',
@@ -88,7 +88,7 @@ export function jobEnvironment(
   for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);
   for (const [name, value] of Object.entries(request.variables ?? {})) environment.set(name, value);
   environment.set('CARILLON_JOB_NAME', request.jobName);
-  environment.set(EXECUTION_ID_VARIABLE, request.executionId);
+  environment.set(ATTEMPT_ID_VARIABLE, request.executionId);
   if (nodeKey !== '') environment.set(NODE_KEY_VARIABLE, nodeKey);
   environment.set('CARILLON_SCHEDULED_AT', new Date(request.scheduledAtMs).toISOString());
   environment.set('CARILLON_ATTEMPT', String(request.attempt));

@@ -318,8 +318,8 @@ class ShellExecutor implements Executor {
     return { stop: (graceMs) => attempt.stop(graceMs), written: () => attempt.written() };
   }
 
-  killOrphan(executionId: string, process: ProcessIdentity | null, done: () => void): void {
-    const tree = findOrphan(this.#table, this.#tools.nodeKey, executionId, process);
+  killOrphan(attemptId: string, process: ProcessIdentity | null, done: () => void): void {
+    const tree = findOrphan(this.#table, this.#tools.nodeKey, attemptId, process);
     if (tree === null) setImmediate(done);
     else this.#killer.kill(tree, done);
   }

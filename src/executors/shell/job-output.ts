@@ -471,8 +471,8 @@ export class ValueFiles {
    * below `C:\Program Files`, `>> %CARILLON_VALUES%` would write to `C:\Program`. Returns null if the file can't be
    * created.
    */
-  for(executionId: string, account: Account | null): ValueFile | null {
-    const own = this.#directory === null ? null : new ValueFile(join(this.#directory, executionId));
+  for(attemptId: string, account: Account | null): ValueFile | null {
+    const own = this.#directory === null ? null : new ValueFile(join(this.#directory, attemptId));
     if (account === null && (own === null || needsNoQuotes(own.path))) return own;
     const separate = whereAllowed(() => {
       const folder = temporary();

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import type { LaunchPlan } from '../../platform/processes/launcher.ts';
-import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
+import { ATTEMPT_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { findInPath, nameOfProgram, wrapLaunchPlan } from './programs.ts';
 
 /** The node finds the processes of an attempt by these variables, so the wrappers have them too. */
-const marks: readonly string[] = [EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE];
+const marks: readonly string[] = [ATTEMPT_ID_VARIABLE, NODE_KEY_VARIABLE];
 
 const carrierOf = (index: number): string => `CARILLON_CARRIED_${index}`;
 

@@ -81,7 +81,7 @@ export class Variables {
         return [`export ${variableOf(`option.${name}`)}="$${source}"`];
       }),
       ...constants.map(([key, value]) => `export ${variableOf(key)}=${shellQuoted(value)}`),
-      // The ID of an execution ends with the name of its node.
+      // The ID of an attempt ends with the name of its node.
       ...(!this.#constants.has(nodeKey) && command.includes(variableOf(nodeKey))
         ? [`export ${variableOf(nodeKey)}="\${CARILLON_EXECUTION_ID#*-}"`]
         : []),

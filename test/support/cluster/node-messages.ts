@@ -47,7 +47,7 @@ const handedRun = {
   output: 'exit status 1\n',
   startedAtNs: 5n,
   finishedAtNs: 6n,
-  executions: [{ node: 'b', startedAtNs: 5n, finishedAtNs: 6n, outcome: 'failed' }],
+  attempts: [{ node: 'b', startedAtNs: 5n, finishedAtNs: 6n, outcome: 'failed' }],
 };
 
 /**

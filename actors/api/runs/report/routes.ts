@@ -132,7 +132,7 @@ function sumOf(steps: readonly StepTotals[]): StepTotals {
 }
 
 const jobJson = (
-  { job, owner, result, firstMs, lastMs, runs, recoveredMs, execution }: GroupedJob,
+  { job, owner, result, firstMs, lastMs, runs, recoveredMs, attemptId }: GroupedJob,
   { running, disabled }: JobStates,
 ) => ({
   job,
@@ -143,7 +143,7 @@ const jobJson = (
   runs,
   running: running.has(job),
   disabled: disabled.has(job),
-  execution: execution ?? undefined,
+  execution: attemptId ?? undefined,
   recovered_at: recoveredMs === null ? undefined : timeOf(recoveredMs),
 });
 

@@ -15,8 +15,8 @@ const limits = {
 export interface DkronCall {
   readonly job: string;
   readonly config: Readonly<Record<string, string>>;
-  /** For processors, the finished execution whose output is processed. Null for executors, which run the job. */
-  readonly execution: EndedAttempt | null;
+  /** For processors, the finished attempt whose output is processed. Null for executors, which run the job. */
+  readonly ended: EndedAttempt | null;
   readonly signal: AbortSignal;
   /** Called with parts of the output while the plugin is running. */
   output(chunk: Uint8Array): void;
@@ -28,7 +28,7 @@ export class ConnectionLost extends Error {
 }
 
 export interface EndedAttempt {
-  /** The execution's id in the form `<stamp>-<node>`. */
+  /** The attempt's id in the form `<stamp>-<node>`. */
   readonly id: string;
   /** Identifies the launch. The first attempt and its retries have the same value. */
   readonly runStamp: bigint;

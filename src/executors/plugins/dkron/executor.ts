@@ -13,7 +13,7 @@ import {
 import { exchange, messagesOfAnySize } from '../grpc-exchange.ts';
 import type { DkronClient, ServedPlugin } from './calls.ts';
 
-/** Encodes the request that starts an execution (`ExecuteRequest` in Dkron's types.v1). */
+/** Encodes the request that starts an attempt (`ExecuteRequest` in Dkron's types.v1). */
 function encodeExecuteRequest(job: string, config: Readonly<Record<string, string>>, statusServer: number): Uint8Array {
   const writer = new BinaryWriter();
   writer.tag(1, WireType.LengthDelimited).string(job);
@@ -71,7 +71,7 @@ const statusHelper: ServiceDefinition = {
 };
 
 /**
- * Connects to an executor plugin, which uses gRPC. For each execution, a separate server is started for the plugin's
+ * Connects to an executor plugin, which uses gRPC. For each attempt, a separate server is started for the plugin's
  * callbacks. Its address is sent through the plugin's broker stream.
  */
 export async function openExecutor({ network, address, folder }: ServedPlugin): Promise<DkronClient> {
@@ -88,8 +88,8 @@ export async function openExecutor({ network, address, folder }: ServedPlugin): 
   }
   let lastId = 0;
   return {
-    call: async ({ job, config, execution, signal, output }) => {
-      if (execution !== null) throw new Error('this plugin is an executor: configure it in `executors`');
+    call: async ({ job, config, ended, signal, output }) => {
+      if (ended !== null) throw new Error('this plugin is an executor: configure it in `executors`');
       lastId += 1;
       const id = lastId;
       const socket = join(folder, String(id));

@@ -89,7 +89,7 @@ export async function openProcessor({ network, address }: ServedPlugin): Promise
   const id = (await control.call('Dispenser.Dispense', 'string', 'processor')) as bigint;
   const client = new RpcClient(await dial(session, Number(id)));
   return {
-    call: async ({ execution: ended, ...call }) => {
+    call: async ({ ended, ...call }) => {
       if (ended === null) throw new Error('this plugin is a processor: configure it in `processors`');
       const argument = { Execution: attemptOf(call.job, ended), Config: new Map(Object.entries(call.config)) };
       const reply = (await client.call('Plugin.Process', processorArguments, argument)) as Record<string, GobValue>;
@@ -120,7 +120,7 @@ function dial(session: YamuxSession, id: number): Promise<YamuxStream> {
 }
 
 /**
- * Returns the execution in the format that Dkron sends to plugins. In Dkron, the id of an execution is derived from its
+ * Returns the attempt in the format that Dkron sends to plugins. In Dkron, the id of an attempt is derived from its
  * start time and its node. So the number in the id is sent as the start time.
  */
 function attemptOf(job: string, ended: EndedAttempt): GobValue {

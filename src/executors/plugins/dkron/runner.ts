@@ -124,7 +124,7 @@ async function connectTo(binary: PluginBinary): Promise<DkronClient> {
   return (await import('./executor.ts')).openExecutor(served);
 }
 
-/** The input of a plugin call. Only processors get the result of an execution (`success` and its output). */
+/** The input of a plugin call. Only processors get the result of an attempt (`success` and its output). */
 interface Message {
   readonly job: string;
   readonly config: Readonly<Record<string, string>>;
@@ -139,10 +139,10 @@ interface Message {
   readonly output_base64?: string;
 }
 
-function callOf({ message }: PluginCall): Pick<DkronCall, 'job' | 'config' | 'execution'> {
+function callOf({ message }: PluginCall): Pick<DkronCall, 'job' | 'config' | 'ended'> {
   const { job, config, ...told } = message as unknown as Message;
-  if (told.success === undefined) return { job, config, execution: null };
-  const execution: EndedAttempt = {
+  if (told.success === undefined) return { job, config, ended: null };
+  const ended: EndedAttempt = {
     id: told.execution,
     runStamp: BigInt(told.group ?? 0),
     node: told.node ?? '',
@@ -152,5 +152,5 @@ function callOf({ message }: PluginCall): Pick<DkronCall, 'job' | 'config' | 'ex
     output:
       told.output_base64 === undefined ? Buffer.from(told.output ?? '') : Buffer.from(told.output_base64, 'base64'),
   };
-  return { job, config: { ...config, reporting_node: told.reporting_node ?? '' }, execution };
+  return { job, config: { ...config, reporting_node: told.reporting_node ?? '' }, ended };
 }

@@ -43,7 +43,7 @@ const command = (number: number, processors: ProcessorCommand['processors'], out
 
 /** A processor that immediately appends a letter to the output, and records its calls. */
 class Appending implements Processor {
-  readonly calls: { readonly execution: ProcessedAttempt; readonly config: Readonly<Record<string, string>> }[] = [];
+  readonly calls: { readonly attempt: ProcessedAttempt; readonly config: Readonly<Record<string, string>> }[] = [];
   readonly #letter: string;
 
   constructor(letter: string) {
@@ -51,12 +51,12 @@ class Appending implements Processor {
   }
 
   process(
-    execution: ProcessedAttempt,
+    attempt: ProcessedAttempt,
     config: Readonly<Record<string, string>>,
     done: (output: Uint8Array) => void,
   ): void {
-    this.calls.push({ execution, config });
-    done(bytes(text(execution.output) + this.#letter));
+    this.calls.push({ attempt, config });
+    done(bytes(text(attempt.output) + this.#letter));
   }
 }
 
@@ -93,7 +93,7 @@ describe('the output of a run', () => {
     startActor({ log }).deliver(command(1, { log: { forward: 'true', reporting_node: 'forged' } }));
     expect(log.calls).toEqual([
       {
-        execution: {
+        attempt: {
           id: idOf(1),
           job: 'job1',
           success: true,
@@ -113,13 +113,13 @@ describe('the output of a run', () => {
 
   it('processors that log the output get all of it, and processors that send it get only the end', () => {
     const [log, email] = [new Appending(''), new Appending('')];
-    email.process = (execution, config, done) => {
-      email.calls.push({ execution, config });
-      done(execution.output);
+    email.process = (attempt, config, done) => {
+      email.calls.push({ attempt, config });
+      done(attempt.output);
     };
     const harness = startActor({ email, log });
     harness.deliver(command(1, { email: {}, log: {} }, 'x'.repeat(2_000_000)));
-    expect([email, log].map(({ calls }) => calls[0]?.execution.output.length)).toEqual([
+    expect([email, log].map(({ calls }) => calls[0]?.attempt.output.length)).toEqual([
       outputLimits.outputBytes,
       2_000_000,
     ]);
@@ -133,13 +133,13 @@ describe('the output of a run', () => {
 });
 
 describe('a processor that fails', () => {
-  const failing: Processor = { process: (_execution, _config, done) => done(null) };
+  const failing: Processor = { process: (_attempt, _config, done) => done(null) };
   const gauge = pluginFailureGauge('redact');
 
   it('leaves the output unchanged if it is built in, even if it responds late, repeatedly or not at all', () => {
     let answer: (output: Uint8Array) => void = () => undefined;
     const late: Processor = {
-      process: (_execution, _config, done) => {
+      process: (_attempt, _config, done) => {
         answer = done;
       },
     };
@@ -167,7 +167,7 @@ describe('a processor that fails', () => {
     harness.advance(outputLimits.processorMs);
     expect(answers(harness)).toEqual([[idOf(1), 'hi\nL']]);
     expect(harness.messages('dispatcher')).toMatchObject([{ failedProcessor: 'redact' }]);
-    expect(slack.calls.map(({ execution }) => text(execution.output))).toEqual([text(withheldOutput('redact'))]);
+    expect(slack.calls.map(({ attempt }) => text(attempt.output))).toEqual([text(withheldOutput('redact'))]);
   });
 
   it('is a problem until it works a minute after its failure, or for a day', () => {

@@ -18,7 +18,7 @@ const run: NotifiedAttempt = {
   id: '1-n0',
   runStamp: stamp(1n),
   output: '',
-  executions: [],
+  attempts: [],
 };
 
 it.each([

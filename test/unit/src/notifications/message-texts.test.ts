@@ -34,7 +34,7 @@ const run: NotifiedAttempt = {
   node: nodeName('db1'),
   runStamp: stamp(1n),
   attempt: 3,
-  executions: [],
+  attempts: [],
   startedAtNs: wallNsOf(at('01:13:05')),
   finishedAtNs: wallNsOf(at('01:14:07')),
   outcome: 'failed',

@@ -437,7 +437,7 @@ function notifying(senders: Senders, recipients: readonly string[], delivered: s
   const settings = { mail, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
   const node = nodeName('n0');
   const times = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n) };
-  const run = { ...times, job: jobName('backup'), node, attempt: 1, output: '', executions: [] } as const;
+  const run = { ...times, job: jobName('backup'), node, attempt: 1, output: '', attempts: [] } as const;
   const notifications: Record<'failure' | 'recovery', Notification> = {
     failure: failureNotification({ ...run, id: '1-n0', runStamp: stamp(1n), outcome: 'failed' }),
     recovery: runNotification('recovery', { ...run, id: '2-n0', runStamp: stamp(2n), outcome: 'success' }),

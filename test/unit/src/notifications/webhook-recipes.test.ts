@@ -145,7 +145,7 @@ const run: NotifiedAttempt = {
   finishedAtNs: wallNs(2n),
   outcome: 'failed',
   output,
-  executions: [],
+  attempts: [],
 };
 const notifications: readonly Notification[] = [
   failureNotification(run),

@@ -29,7 +29,7 @@ class Line {
 
   add(kind: BulkMessage['kind'], attempt: string, bytes: number): void {
     const message = Buffer.from(`${kind} ${attempt}`.padEnd(bytes));
-    this.outbox.add({ kind, execution: attempt as AttemptId, server, message }, this.nowMs);
+    this.outbox.add({ kind, attempt: attempt as AttemptId, server, message }, this.nowMs);
   }
 
   renewLease(): void {

@@ -10,7 +10,7 @@ const secretOf = (...keys: Buffer[]): string => keys.map((one) => `whsec_${one.t
 const HOUR = 3_600_000;
 
 const pathOf = ({ stamp, node }: AttemptRecord, by = key): string =>
-  `/ping/${resultToken(by, { job: 'a', execution: attemptIdOf(stamp, node) })}`;
+  `/ping/${resultToken(by, { job: 'a', id: attemptIdOf(stamp, node) })}`;
 
 function runningAttempt({ state }: InboundWorld): AttemptRecord {
   const [attempt] = state.running('a');

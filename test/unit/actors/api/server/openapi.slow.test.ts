@@ -1395,7 +1395,7 @@ const withUrl =
   };
 const withHeartbeat = withUrl({ heartbeat: {} });
 const withTrigger = (trigger: object) => withUrl({ executor: 'shell', trigger });
-const resultPath = `/ping/${resultToken(Buffer.alloc(24), { job: 'far', execution: '1-n0' })}`;
+const resultPath = `/ping/${resultToken(Buffer.alloc(24), { job: 'far', id: '1-n0' })}`;
 
 const forSenders = writes.map((code) => (code === 'storage_full' ? 'not_stored' : code));
 

@@ -32,7 +32,7 @@ beforeEach(() => {
 
 function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedAttempt {
   const ended = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome, node };
-  return { ...ended, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, output, executions: [ended] };
+  return { ...ended, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, output, attempts: [ended] };
 }
 
 const failed = (name: string, line = 'database is down'): Notification =>

@@ -106,7 +106,7 @@ it.each([false, true])(
   },
 );
 
-/** Returns what Dkron would store for this execution. */
+/** Returns what Dkron would store for this attempt. */
 async function recorded(config: Config): Promise<{ readonly success: boolean; readonly output: string }> {
   const { success, output } = createWorkEnd('a', await run(config), null, 256_000);
   return { success, output: text(output) };

@@ -18,7 +18,7 @@ interface Recording {
   readonly output: string;
 }
 
-/** Returns the config of each recorded job, and what Dkron stored for its first execution. */
+/** Returns the config of each recorded job, and what Dkron stored for its first attempt. */
 function recordings(): readonly Recording[] {
   const file = new URL('../../../../fixtures/dkron-golden/shell.jsonl', import.meta.url);
   const steps = readFileSync(file, 'utf8').trim().split('\n');

@@ -164,8 +164,7 @@ describe('an application that reports a result', () => {
     world.save('child', { parent_job: 'p' });
     world.tick('p');
     const report = ({ stamp, node }: AttemptRecord, suffix = ''): number =>
-      world.send('POST', `/ping/${resultToken(key, { job: 'p', execution: attemptIdOf(stamp, node) })}${suffix}`)
-        .status;
+      world.send('POST', `/ping/${resultToken(key, { job: 'p', id: attemptIdOf(stamp, node) })}${suffix}`).status;
     return { world, report, attempt: attemptOf(world, 'p') };
   }
 

@@ -89,7 +89,7 @@ class Call {
 
   #send([kind, result = 'success']: Report, text: string): void {
     const attempt = this.#attempt;
-    const token = resultToken(key, { job: 'p', execution: attemptIdOf(attempt.stamp, attempt.node) });
+    const token = resultToken(key, { job: 'p', id: attemptIdOf(attempt.stamp, attempt.node) });
     if (kind === 'accepted') this.#finish(attempt, 'success', '', { resultWithinMs: 3_600_000 });
     else if (kind === 'loss') this.#finish(attempt, 'lost', text);
     else if (kind === 'result') this.#finish(attempt, result, text);
