@@ -68,7 +68,7 @@ const PACKET_BYTES = 1_400;
 const FAILURES_PER_LINE = 600;
 
 /**
- * Sends the metrics of the node to statsd servers every second. Finished executions are counted under the names that
+ * Sends the metrics of the node to statsd servers every second. Finished attempts are counted under the names that
  * Dkron uses.
  */
 class StatsdActor implements Actor<StatsdCommand> {

@@ -54,7 +54,7 @@ const singleHeaders = new Set([
  * with a warning.
  *
  * There are some differences: Dkron cuts off the entry at its second colon, while Carillon sends the whole value. If an
- * entry has no colon, Dkron's plugin crashes, while in Carillon only the execution fails. If a header occurs several
+ * entry has no colon, Dkron's plugin crashes, while in Carillon only the attempt fails. If a header occurs several
  * times, Dkron only sends the last value, while Carillon sends all values as a list.
  */
 export function parseHeaders(json: string): ParsedHeaders {
