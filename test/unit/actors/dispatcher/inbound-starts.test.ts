@@ -23,7 +23,7 @@ describe('a start message', () => {
     const { signing, job, id } = completed(signed);
     const [base, token = ''] = signing?.resultUrl?.split('ping/') ?? [];
     expect([signing?.keys, base]).toEqual([[key], 'https://jobs.example.com/']);
-    expect(isResultTokenOf(token, { job, id: id }, [key])).toBe(true);
+    expect(isResultTokenOf(token, { job, id }, [key])).toBe(true);
   });
 
   it.each(['hunter22', 'whsec_c2hvcnQ='])('fails if the key is %s', (value) => {
