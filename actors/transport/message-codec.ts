@@ -154,16 +154,6 @@ export class MessageCodec {
     return { ...address, ...ask, body: Object.assign({ type: row.type }, row.shape.read(body, here)) };
   }
 
-  /**
-   * Encodes an envelope and decodes it again. Simulations use this instead of a connection. Returns null if the message
-   * may not be sent to other nodes.
-   */
-  carry(envelope: Envelope, toNode: string): Envelope | null {
-    const from = envelope.fromNode ?? '';
-    const bytes = this.encode(envelope, from);
-    return bytes === null ? null : this.decode(bytes, from, toNode);
-  }
-
   #plain(envelope: Envelope, here: string): Plain | null {
     const { to, from, askId, replyTo, failed, question, body } = envelope;
     if (replyTo === undefined) {

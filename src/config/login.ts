@@ -46,14 +46,6 @@ export interface LoginConfig {
   readonly proxyHeaders: ProxyHeaders;
 }
 
-/** The login settings if people can only log in with tokens. */
-export const tokensOnly: LoginConfig = {
-  oidc: null,
-  publicUrl: '',
-  trustedProxies: [],
-  proxyHeaders: defaultProxyHeaders,
-};
-
 export function readLogin(host: ConfigHost, settings: Settings, refuse: Refuse): LoginConfig {
   const trustedProxies = settings.list('trusted-proxy').filter((text) => text !== '');
   for (const text of trustedProxies) {

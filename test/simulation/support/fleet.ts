@@ -1,11 +1,11 @@
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
-import { messageCodec } from '../../../actors/transport/message-registry.ts';
 import { assert } from '../../../src/common/assert.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
 import type { HostRules } from '../../../src/schedule/zone-offer.ts';
+import { overTheWire } from '../../support/cluster/over-the-wire.ts';
 import { Simulation, type SimulationOptions } from '../host/simulation.ts';
 import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
@@ -52,7 +52,7 @@ export interface FleetShape {
 
 /** Encodes messages like a real node. Messages of `roster.ts`, which takes the place of gossip, are only copied. */
 function carry(envelope: Envelope, to: string, levelOf: FleetShape['levelOf']): Envelope | null {
-  if (envelope.to !== 'membership') return messageCodec.carry(envelope, to);
+  if (envelope.to !== 'membership') return overTheWire(envelope, to);
   const body = envelope.body as { readonly member?: { readonly name: string } };
   if (body.member === undefined || levelOf === undefined) return { ...envelope };
   return { ...envelope, body: { ...body, member: { ...body.member, commandLevel: levelOf(body.member.name) } } };

@@ -13,9 +13,9 @@ import { definition as relayDefinition } from '../../../actors/transport/relay/a
 import { definition as uplinkDefinition } from '../../../actors/transport/uplink/actor.ts';
 import { limits as treeLimits } from '../../../actors/tree.ts';
 import { type NodeName, nodeName } from '../../../src/common/units.ts';
-import { tokensOnly } from '../../../src/config/login.ts';
 import type { HostRules } from '../../../src/schedule/zone-offer.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
+import { tokensOnly } from '../../support/fakes/config-host.ts';
 import { type SimulationTable, simulationRow } from '../host/table.ts';
 import { driverDefinition } from './driver.ts';
 import type { EtcdTwin } from './etcd-twin.ts';

@@ -1,4 +1,5 @@
 import type { ConfigHost, InterfaceAddress } from '../../../src/config/host.ts';
+import { defaultProxyHeaders, type LoginConfig } from '../../../src/config/login.ts';
 
 /**
  * A simulated machine. `files` contains texts by their absolute paths. By default, the machine has a loopback address
@@ -43,3 +44,11 @@ export function fakeConfigHost(machine: FakeMachine = {}): ConfigHost {
 export function given(flags: Readonly<Record<string, string | readonly string[]>>): ReadonlyMap<string, string[]> {
   return new Map(Object.entries(flags).map(([name, value]) => [name, [value].flat()]));
 }
+
+/** The login settings if people can only log in with tokens. */
+export const tokensOnly: LoginConfig = {
+  oidc: null,
+  publicUrl: '',
+  trustedProxies: [],
+  proxyHeaders: defaultProxyHeaders,
+};

@@ -26,7 +26,6 @@ import {
   term,
   wallMs,
 } from '../../../../src/common/units.ts';
-import { tokensOnly } from '../../../../src/config/login.ts';
 import type { LocalSockets } from '../../../../src/platform/local-sockets.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { makePinnedPair } from '../../../../src/security/certificates.ts';
@@ -46,6 +45,7 @@ import { header, testRules, textOf } from '../../../support/api/api-harness.ts';
 import { FakeSocket } from '../../../support/api/fake-socket.ts';
 import { gatheredStream } from '../../../support/cli/gathered-stream.ts';
 import { memberOf } from '../../../support/cluster/members.ts';
+import { tokensOnly } from '../../../support/fakes/config-host.ts';
 import { ActorHarness, type MadeAsk } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 

@@ -4,6 +4,7 @@ import { messageCodec, messageRows } from '../../../../actors/transport/message-
 import { DecodeError, decodePlain, encodePlain, type Plain } from '../../../../src/encoding/msgpack.ts';
 import type { Envelope } from '../../../../src/runtime/envelope.ts';
 import { nodeMessages } from '../../../support/cluster/node-messages.ts';
+import { overTheWire } from '../../../support/cluster/over-the-wire.ts';
 
 const file = new URL('../../../fixtures/wire/messages.json', import.meta.url);
 /**
@@ -56,8 +57,8 @@ describe('messages between nodes', () => {
       fromNode: 'a',
       body: { type: 'attach', term: 1, dispatcher: { actor: 'dispatcher', node: 'b' } },
     };
-    expect(messageCodec.carry(sent, 'b')?.body).toMatchObject({ dispatcher: { actor: 'dispatcher', node: null } });
-    expect(messageCodec.carry(sent, 'c')?.body).toMatchObject({ dispatcher: { actor: 'dispatcher', node: 'b' } });
+    expect(overTheWire(sent, 'b')?.body).toMatchObject({ dispatcher: { actor: 'dispatcher', node: null } });
+    expect(overTheWire(sent, 'c')?.body).toMatchObject({ dispatcher: { actor: 'dispatcher', node: 'b' } });
   });
 
   it('unknown fields of a newer version are ignored, but a message without a required field is rejected', () => {

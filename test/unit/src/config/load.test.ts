@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { type LoadedConfig, loadConfig } from '../../../../src/config/load.ts';
-import { tokensOnly } from '../../../../src/config/login.ts';
 import { reloadConfig } from '../../../../src/config/reload.ts';
 import { ConfigError } from '../../../../src/config/values.ts';
 import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
-import { type FakeMachine, fakeConfigHost, given } from '../../../support/fakes/config-host.ts';
+import { type FakeMachine, fakeConfigHost, given, tokensOnly } from '../../../support/fakes/config-host.ts';
 
 type Flags = Readonly<Record<string, string | readonly string[]>>;
 
