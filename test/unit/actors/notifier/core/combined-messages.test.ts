@@ -34,7 +34,7 @@ beforeEach(() => {
 function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedAttempt {
   const ended = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome, node };
   const result = outcome === 'failed' ? { output, ending: endingOfOutput(output) } : { output };
-  return { ...ended, ...result, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, executions: [ended] };
+  return { ...ended, ...result, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, attempts: [ended] };
 }
 
 const failed = (name: string, line = 'database is down'): Notification =>
