@@ -450,7 +450,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
             record,
             pool ?? null,
             {
-              execution: (name, stamp, node) => this.#reader.execution(name, attemptIdOf(stamp, node)),
+              attempt: (name, stamp, node) => this.#reader.attempt(name, attemptIdOf(stamp, node)),
               get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
             },
             this.#reader,

@@ -158,7 +158,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       deletedJob: (name: JobName) => this.#deletedJob(name),
       paramsOf: (run: Run) =>
         fillRunDates(run.input?.params ?? {}, rules, dateOfRun(this.#reader, run, this.#reader.job(run.job))),
-      executions: (job: JobName, runStamp: Stamp) => this.#runReads.executions(job, runStamp),
+      attemptsOfRun: (job: JobName, runStamp: Stamp) => this.#runReads.attemptsOfRun(job, runStamp),
       openAttempts: (job: JobName) => this.#reader.openAttempts(job),
       output: (record: AttemptRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
@@ -474,8 +474,8 @@ class NotifierActor implements Actor<NotifierCommand> {
     if (change.type === 'attemptEnded') {
       this.#failureLog.ended(change, () => this.#core.attempt(change.job, change.id));
     } else if (change.type === 'attemptDropped' && change.end !== undefined) {
-      const { execution, output } = change.end;
-      const run = { ...execution, output: Buffer.from(output).toString() };
+      const { attempt, output } = change.end;
+      const run = { ...attempt, output: Buffer.from(output).toString() };
       if (run.state.result !== 'running')
         this.#failureLog.ended({ ...run, id: change.id, outcome: run.state.result, isRetried: false }, () => run);
     } else if (change.type === 'launchNoted') this.#failureLog.noted(change.note);

@@ -28,7 +28,7 @@ export interface DeliveryContext {
 export const through = <One extends Message>(channels: readonly Channel[], messages: readonly One[]) =>
   messages.map((message) => ({ ...message, channels }));
 
-/** Notifications about all jobs, as in Dkron. They are sent when an execution starts, and after its last attempt. */
+/** Notifications about all jobs, as in Dkron. They are sent when an attempt starts, and after its last attempt. */
 export const dkronDeliveries = {
   begun(
     run: NotifiedAttempt,

@@ -5,7 +5,7 @@ import type { AttemptRecord } from '../../src/state/runs/records.ts';
 
 interface Known {
   readonly jobs: Map<JobName, JobRecord | undefined>;
-  readonly executions: Map<Stamp, readonly AttemptRecord[]>;
+  readonly attemptsOfRun: Map<Stamp, readonly AttemptRecord[]>;
 }
 
 /** Reads jobs and attempts. The end of a run causes several changes, which all need the same records. */
@@ -19,7 +19,7 @@ export class RunReads {
 
   /** Each record is only read once during the work. */
   whileUnchanged(work: () => void): void {
-    this.#known = { jobs: new Map(), executions: new Map() };
+    this.#known = { jobs: new Map(), attemptsOfRun: new Map() };
     try {
       work();
     } finally {
@@ -33,11 +33,11 @@ export class RunReads {
     return job;
   }
 
-  executions(job: JobName, runStamp: Stamp): readonly AttemptRecord[] {
-    const known = this.#known?.executions.get(runStamp);
+  attemptsOfRun(job: JobName, runStamp: Stamp): readonly AttemptRecord[] {
+    const known = this.#known?.attemptsOfRun.get(runStamp);
     if (known !== undefined && known[0]?.job === job) return known;
     const attempts = this.#reader.attemptsByRun({ job, runStamp });
-    this.#known?.executions.set(runStamp, attempts);
+    this.#known?.attemptsOfRun.set(runStamp, attempts);
     return attempts;
   }
 }

@@ -47,7 +47,7 @@ export function* readSummary(
   const isOwned = ({ job }: { readonly job: JobName }): boolean => owner === '' || state.job(job)?.owner === owner;
   const runs = yield* reportRuns(sources, yield* readOwners(state), { fromMs, toMs, owner, prefix: '' });
   const report = { ...runs, groups: yield* groupByProblem(state, runs.jobs) };
-  const running = (yield* readRunning(state)).executions.filter(isOwned).toReversed();
+  const running = (yield* readRunning(state)).attempts.filter(isOwned).toReversed();
   const held = unstartedRuns(yield* readHeldRuns(sources, null), yield* readWaiting(state), nowMs()).filter(isOwned);
   const times = new LocalTimes(zone, toMs, 'minute');
   const problems = yield* readProblems(state, owner, times, nowMs());

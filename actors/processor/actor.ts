@@ -242,7 +242,7 @@ class ProcessorActor implements Actor<ProcessorMessage> {
     this.#context.sendSoon(localRef<ProcessorRun>('tracer'), {
       type: 'processorRan',
       processor: called.name,
-      execution: command.id,
+      attemptId: command.id,
       job: command.job,
       runStamp: command.runStamp,
       startedAtNs: called.startedAtNs,

@@ -202,7 +202,7 @@ function spanOfAttempt(
     attributes: {
       // Dkron's spans also have the attribute `job_name`.
       job_name: job,
-      execution: id,
+      attemptId: id,
       launch: String(runStamp),
       node,
       attempt: String(attempt),
@@ -213,14 +213,14 @@ function spanOfAttempt(
   };
 }
 
-const spanOfProcessor = ({ execution, processor, job, runStamp, ...run }: ProcessorRun): Span => ({
+const spanOfProcessor = ({ attemptId, processor, job, runStamp, ...run }: ProcessorRun): Span => ({
   traceId: traceIdOf(job, runStamp),
-  id: spanIdOf(execution, processor),
-  parentId: spanIdOf(execution),
+  id: spanIdOf(attemptId, processor),
+  parentId: spanIdOf(attemptId),
   name: `processor ${processor}`,
   startedAtNs: run.startedAtNs,
   finishedAtNs: run.finishedAtNs,
-  attributes: { job_name: job, execution, processor },
+  attributes: { job_name: job, execution: attemptId, processor },
   failure: run.failure,
 });
 

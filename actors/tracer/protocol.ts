@@ -6,7 +6,7 @@ import type { StateEvent } from '../state/protocol.ts';
 export interface ProcessorRun {
   readonly type: 'processorRan';
   readonly processor: string;
-  readonly execution: string;
+  readonly attemptId: string;
   readonly job: JobName;
   readonly runStamp: Stamp;
   readonly startedAtNs: WallNs;

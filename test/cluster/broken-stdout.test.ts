@@ -38,7 +38,7 @@ describe('a CLI command that cannot write to stdout', () => {
   });
 
   it('a command that prints a list or a log exits without an error if stdout is closed', async () => {
-    const newest = api.harness.state.executions('a')[0]!;
+    const newest = api.harness.state.attemptsOfJob('a')[0]!;
     const id = `${newest.stamp}-${newest.node}`;
     const quiet = { code: 0, error: '' };
     expect(await withoutReader('jobs', 'list')).toMatchObject(quiet);

@@ -184,7 +184,7 @@ describe('a burst that lasts longer than the catch-up window', () => {
     expect(new Set(starts.map(({ job, dueMs }) => `${job} ${dueMs}`)).size).toBe(starts.length);
     const outcomesOf = (job: string) =>
       state
-        .executions(jobName(job))
+        .attemptsOfJob(jobName(job))
         .map(({ state }) => state.result)
         .join();
     const unsuccessful = jobs.filter((job) => outcomesOf(job) !== 'success');

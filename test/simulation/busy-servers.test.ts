@@ -27,7 +27,7 @@ function begin(holder: 'the leader' | 'a follower') {
   // The next renewal is sent before the agent notices that its server doesn't respond.
   simulation.runFor(4_000);
   const losses = (): number => leader.node.metrics.readCounters().get('executions_given_up_total') ?? 0;
-  const state = () => leader.read()?.executions(jobName('long'))[0]?.state;
+  const state = () => leader.read()?.attemptsOfJob(jobName('long'))[0]?.state;
   return { simulation, agent, server, losses, state };
 }
 

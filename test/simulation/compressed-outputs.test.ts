@@ -23,7 +23,7 @@ it.each([false, true])(
       fleet.simulation.runFor(ms);
       const stored = fleet.servers.flatMap((server) => {
         const reader = new StateReader(storeOf(server));
-        const ended = reader.executions(jobName('a')).filter(hasSucceeded);
+        const ended = reader.attemptsOfJob(jobName('a')).filter(hasSucceeded);
         for (const attempt of ended) expect(Buffer.from(reader.output(attempt)).toString()).toBe(output);
         return ended;
       });

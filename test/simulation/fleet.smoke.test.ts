@@ -211,7 +211,7 @@ describe('a change in progress when the leader dies', () => {
     });
     expect(statuses).toEqual(moments.map(() => [200, 201]));
     const reader = fleet.awaitLeader().read();
-    const launches = reader?.executions(jobName('a')).map(({ runStamp }) => runStamp);
+    const launches = reader?.attemptsOfJob(jobName('a')).map(({ runStamp }) => runStamp);
     expect([launches?.length, new Set(launches).size]).toEqual([moments.length, moments.length]);
   });
 

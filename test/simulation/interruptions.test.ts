@@ -102,7 +102,7 @@ function recover({ scene, agent, id }: Attempt) {
   if (!agent.node.running) agent.node.start();
   scene.pass(30_000);
   const leader = scene.fleet.awaitLeader();
-  const attempt = leader.read()?.execution(jobName('backup'), id as AttemptId) ?? expect.fail('it must be stored');
+  const attempt = leader.read()?.attempt(jobName('backup'), id as AttemptId) ?? expect.fail('it must be stored');
   return { result: firstResultOf(attempt), shown: scene.get(`/v1/jobs/backup/executions/${id}`) };
 }
 

@@ -27,7 +27,7 @@ it('the leader gives each matching node its own chain, which goes on without the
   expect(instanceNames(reader(), jobName('upload'))).toEqual(['upload@a1', 'upload@a2', 'upload@a3']);
   expect(
     reader()
-      .executions(jobName('upload@a2'))
+      .attemptsOfJob(jobName('upload@a2'))
       .map(({ node }) => node),
   ).toEqual(['a2', 'a2', 'a2']);
   fleet.node('a1').crash();

@@ -134,7 +134,7 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
         const names = state.reader.jobNamesAfter('', Number.MAX_SAFE_INTEGER);
         const records = read(backupBytes(state, true));
         expect(records.flatMap((one) => (one.type === 'job' ? one.job.name : [])).sort()).toEqual(names.toSorted());
-        const attempts = names.flatMap((name) => state.executions(name));
+        const attempts = names.flatMap((name) => state.attemptsOfJob(name));
         expect(records.filter(({ type }) => type === 'execution')).toHaveLength(attempts.length);
       }
     },

@@ -140,7 +140,7 @@ describe('a host that refuses calls', () => {
       expect(cluster.calls.length - jobs.length).toBeLessThanOrEqual(3 * 25);
       const { state } = cluster;
       expect(cluster.returned).toBeGreaterThan(0);
-      expect(jobs.flatMap((job) => state.executions(jobName(job)))).toHaveLength(cluster.calls.length);
+      expect(jobs.flatMap((job) => state.attemptsOfJob(jobName(job)))).toHaveLength(cluster.calls.length);
       expect(jobs.filter((job) => state.job(job)?.status !== 'success')).toEqual([]);
     },
   );

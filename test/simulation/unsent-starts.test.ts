@@ -143,7 +143,7 @@ it('a run waits for an agent that has stalled while the leader was replaced', ()
   fleet.request(leader, 'POST', '/v1/jobs/job/run');
   simulation.runFor(ABSENCE_MS + 15_000);
   expect(agent.machine.begunOf('job')).toHaveLength(1);
-  expect(leader.read()?.executions(jobName('job'))).toMatchObject([{ attempt: 1, state: { result: 'success' } }]);
+  expect(leader.read()?.attemptsOfJob(jobName('job'))).toMatchObject([{ attempt: 1, state: { result: 'success' } }]);
 });
 
 it('a run that is requested just after a restart waits a moment for the first agent to return', () => {

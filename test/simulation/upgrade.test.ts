@@ -226,7 +226,7 @@ describe('entries that a release before the previous one has not applied', () =>
     const leader = readerOf(fleet.awaitLeader());
     const left = leader
       .jobNamesAfter('', 10)
-      .flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
+      .flatMap((job) => leader.attemptsOfJob(job).filter(({ stamp }) => isOfEntries(stamp)));
     expect([...new Set(left.map(firstResultOf))]).toEqual(['lost']);
     // The other servers don't have the state of this leader yet.
     fleet.simulation.runFor(new Prng(seed).below(6_000));

@@ -107,7 +107,7 @@ interface Found {
   readonly prefix: string;
   /** Whether the caller may see a job, and it matches their search. */
   readonly isListed: (job: JobName) => boolean;
-  readonly executions: readonly AttemptRecord[];
+  readonly attempts: readonly AttemptRecord[];
   readonly waiting: readonly UnplacedWork[];
   readonly due: readonly NextStart[];
   readonly onlyHere: readonly JobName[];
@@ -220,9 +220,9 @@ function noteOnStart(cause: NextStart['cause'], { cordon }: ClusterMember): stri
 }
 
 function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
-  const { member, prefix, isListed, executions, due, onlyHere } = found;
+  const { member, prefix, isListed, attempts, due, onlyHere } = found;
   const usualMs = usualDurations(services.state);
-  const running = executions.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
+  const running = attempts.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
   const listedRunning = running.filter(({ job }) => isListed(job));
   const work = {
     node: member.name,
@@ -275,7 +275,7 @@ const getNodeWork = route('GET /v1/members/:node/work', {
     const searched = query.q?.toLowerCase() ?? '';
     const isListed = (job: JobName): boolean => job.startsWith(prefix) && job.toLowerCase().includes(searched);
     return ({ answer }) =>
-      activeWork.executions(null, (executions) =>
+      activeWork.attempts(null, (attempts) =>
         activeWork.waitingAndNextRetries(limits.listedRows, (waiting) =>
           jobIndex((index) => {
             const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
@@ -283,7 +283,7 @@ const getNodeWork = route('GET /v1/members/:node/work', {
             const search = { node: member.name, prefix, isListed, limit: limits.listedRows + 1, waiting };
             runInSlices(readNextStarts(services, index, search), after, (due) =>
               runInSlices(
-                workJson(services, { member, prefix, isListed, executions, waiting, due, onlyHere }),
+                workJson(services, { member, prefix, isListed, attempts, waiting, due, onlyHere }),
                 after,
                 answer,
               ),

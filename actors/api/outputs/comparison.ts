@@ -68,7 +68,7 @@ const compareAttempts = route('GET /v1/jobs/:job/executions/:execution/compariso
     const good =
       query.with === undefined
         ? (lastGood(state, run) ?? refuse('execution_not_found', 'No earlier successful run is stored.'))
-        : (state.execution(run.job, query.with as AttemptId) ?? refuse('execution_not_found'));
+        : (state.attempt(run.job, query.with as AttemptId) ?? refuse('execution_not_found'));
     const changes = changesOf(state, run.job) ?? [];
     const [before, after] = [good, run].map((one) => versionAt(changes, one));
     const settings = before == null || after == null ? [] : settingsJson(before, after, (job) => secrets.hide(job));
@@ -79,7 +79,7 @@ const compareAttempts = route('GET /v1/jobs/:job/executions/:execution/compariso
 });
 
 const lastGood = (state: StateReads, run: AttemptRecord): AttemptRecord | undefined =>
-  state.executions(run.job).findLast(({ state, stamp }) => state.result === 'success' && stamp < run.stamp);
+  state.attemptsOfJob(run.job).findLast(({ state, stamp }) => state.result === 'success' && stamp < run.stamp);
 
 /** The settings of the job when the attempt started. */
 const versionAt = (changes: readonly ShownChange[], run: AttemptRecord): ShownChange['after'] | undefined =>

@@ -366,7 +366,7 @@ export function storedOutput(
   id: AttemptId,
   caller: Caller | null = null,
 ): (StoredOutput & { readonly execution: AttemptRecord }) | null {
-  const execution = state.execution(job, id);
+  const execution = state.attempt(job, id);
   if (execution === undefined || execution.state.result === 'running') return null;
   const { droppedBytes, finishedAtNs } = execution;
   const shown = { execution, output: outputFor(state, caller, execution), endedAtMs: wallMsOf(finishedAtNs) };

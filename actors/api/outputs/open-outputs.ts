@@ -112,7 +112,7 @@ export class OpenOutputs {
       count(stored, true);
       return;
     }
-    const current = state.execution(attempt.job, id);
+    const current = state.attempt(attempt.job, id);
     if (current?.state.type === 'awaited') {
       const { droppedBytes } = current;
       count(

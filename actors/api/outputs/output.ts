@@ -117,7 +117,7 @@ function followState(services: Pick<Services, 'state' | 'outputs' | 'after'>, jo
   const { state, outputs, after } = services;
   let cancel = (): void => undefined;
   const poll = (): void => {
-    const attempt = state.execution(job, id);
+    const attempt = state.attempt(job, id);
     if (attempt?.state.result !== 'running') return;
     outputs.stored(id, attempt.droppedBytes, state.output(attempt));
     cancel = after(STATE_POLL_MS, poll);

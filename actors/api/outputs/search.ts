@@ -101,7 +101,7 @@ function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Gene
 }
 
 function* attemptsIn(state: StateReads, runs: readonly RunRef[]): Generator<AttemptRecord, void> {
-  for (const run of runs) yield* state.run(run)?.executions.toReversed() ?? [];
+  for (const run of runs) yield* state.run(run)?.allAttempts.toReversed() ?? [];
 }
 
 /** Searches the outputs of many attempts. */

@@ -74,7 +74,7 @@ export function findConditions(
   done: (found: Conditions) => void,
 ): void {
   const { jobIndex, activeWork, after } = sources;
-  activeWork.running(({ executions }) =>
+  activeWork.running(({ attempts }) =>
     activeWork.waiting(null, (waiting) =>
       activeWork.unstarted(null, (unstarted) =>
         jobIndex((index) => {
@@ -85,11 +85,11 @@ export function findConditions(
             const search = new ConditionSearch(sources);
             yield* search.addUnstarted(unstarted, disk);
             yield* search.addCrontabLines(index);
-            search.addKeptSlots(executions);
+            search.addKeptSlots(attempts);
             search.addBlocked();
-            search.addSlow(executions, new Set(failing));
+            search.addSlow(attempts, new Set(failing));
             search.addQuarantined();
-            yield* search.addStuck(index, new Set([...failing, ...[...executions, ...waiting].map(({ job }) => job)]));
+            yield* search.addStuck(index, new Set([...failing, ...[...attempts, ...waiting].map(({ job }) => job)]));
             return search.found;
           };
           runInSlices(collect(), after, done);
@@ -207,14 +207,14 @@ class ConditionSearch {
     for (const { job: name, stamp, node, keepsSlot, progress, startedAtNs } of attempts) {
       const job = keepsSlot === true && progress?.waitingFor ? this.#services.state.job(name) : undefined;
       if (job === undefined || progress === undefined) continue;
-      const execution = attemptIdOf(stamp, node);
+      const attemptId = attemptIdOf(stamp, node);
       const explanation = `${progress.waitingFor}: carillon stop ${name}`;
       this.#add(job, causeOf('node_down', { node }), {
         state: 'slow',
         sinceMs: wallMsOf(startedAtNs),
         explanation,
         node,
-        execution,
+        attemptId,
       });
     }
   }
@@ -244,7 +244,7 @@ class ConditionSearch {
         state: 'slow',
         sinceMs,
         node,
-        execution: attemptIdOf(stamp, node),
+        attemptId: attemptIdOf(stamp, node),
       });
     }
   }
@@ -296,7 +296,7 @@ class ConditionSearch {
     // An instance has no problems of its own.
     const name = jobOfInstance(job.name);
     if (this.found.has(name)) return;
-    const unset = { sinceMs: this.#services.nowMs(), explanation: '', node: nodeName(''), execution: '' };
+    const unset = { sinceMs: this.#services.nowMs(), explanation: '', node: nodeName(''), attemptId: '' };
     this.found.set(name, { cause, condition: { ...unset, owner, ...given } });
   }
 }

@@ -29,7 +29,7 @@ export function readCurrentOutage(
           sinceMs: dueAtMs,
           explanation: reason,
           node: nodeName(''),
-          execution: '',
+          attemptId: '',
           owner,
         } as const;
         return { ...unaffected(job, dueAtMs), condition, owner };

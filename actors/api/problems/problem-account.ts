@@ -155,13 +155,13 @@ function latestLog(state: StateReads, jobs: readonly OwnedJob[]): ValueOf<typeof
   const [latest] = jobs
     .flatMap((one) => {
       const failure = lastFailureOf(one);
-      return failure === undefined || failure.run.execution === '' ? [] : { job: one.job, failure };
+      return failure === undefined || failure.run.attemptId === '' ? [] : { job: one.job, failure };
     })
     .sort((a, b) => b.failure.run.atMs - a.failure.run.atMs);
   if (latest === undefined) return null;
   const { run, line, context } = latest.failure;
   // The context precedes the line if that is the last one, which only the output shows.
-  const output = storedEnd(state, latest.job, run.execution as AttemptId)?.bytes ?? new Uint8Array();
+  const output = storedEnd(state, latest.job, run.attemptId as AttemptId)?.bytes ?? new Uint8Array();
   const lastLine =
     toPlainText(Buffer.from(output.subarray(-SEARCHED_BYTES)).toString())
       .trim()
@@ -169,7 +169,7 @@ function latestLog(state: StateReads, jobs: readonly OwnedJob[]): ValueOf<typeof
       .at(-1) ?? '';
   const excerpt = lastLine.trim().startsWith(line.replace(/…$/, '')) ? [...context, line] : [line, ...context];
   const lines = [...new Set([explainError(latest.failure), ...excerpt])].filter((one) => one !== '');
-  return { job: latest.job, execution: run.execution, node: run.execution.replace(/^\d+-/, ''), lines };
+  return { job: latest.job, execution: run.attemptId, node: run.attemptId.replace(/^\d+-/, ''), lines };
 }
 
 /** Nobody knows what a lost run has done, so the account names it even if its job has succeeded since. */
@@ -177,13 +177,13 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
   const last = lastFailureOf(affected)?.run;
   const earlier = affected.runs.filter(({ runStamp }) => runStamp !== last?.runStamp);
   return [...earlier, ...(last === undefined ? [] : [last])]
-    .filter(({ state, execution }) => state === 'lost' && execution !== '')
-    .map(({ atMs, dueMs, execution }) => ({
+    .filter(({ state, attemptId }) => state === 'lost' && attemptId !== '')
+    .map(({ atMs, dueMs, attemptId }) => ({
       atMs,
       by: '',
-      text: `The run of ${times.at(dueMs)} was lost${execution.endsWith('-') ? '' : ` on ${nodeOf(execution as AttemptId)}`}`,
+      text: `The run of ${times.at(dueMs)} was lost${attemptId.endsWith('-') ? '' : ` on ${nodeOf(attemptId as AttemptId)}`}`,
       job: affected.job,
-      execution,
+      execution: attemptId,
     }));
 }
 
@@ -275,13 +275,13 @@ function* readAccount(
     shown.push({
       problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(one, situation)) || undefined },
       owner,
-      failed_execution: lastFailureOf(one)?.run.execution || undefined,
+      failed_execution: lastFailureOf(one)?.run.attemptId || undefined,
       end: end && { how: end.how, at: timeOf(end.atMs) },
-      runs: runs.map(({ state, dueMs, count, execution }) => ({
+      runs: runs.map(({ state, dueMs, count, attemptId }) => ({
         state,
         scheduled_at: timeOf(dueMs),
         count,
-        execution: execution || undefined,
+        execution: attemptId || undefined,
       })),
     });
     yield;

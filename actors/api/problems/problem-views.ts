@@ -105,13 +105,13 @@ export function jobProblemJson(given: AffectedJob, { state, nowMs }: Situation):
   const shown = { job, state: stateOf(affected), since: timeOf(sinceMs), alarm: raised && describeAlarm(raised) };
   if (latest !== undefined) return { ...shown, ...runDetails(affected, latest, state) };
   if (plans !== undefined) return { ...shown, ...planDetails(affected, plans, nowMs) };
-  const execution = condition?.execution || alarm?.execution || undefined;
+  const attemptId = condition?.attemptId || alarm?.attemptId || undefined;
   const error = condition?.explanation || (alarm && describeAlarm(alarm));
-  if (execution !== undefined)
+  if (attemptId !== undefined)
     return {
       ...shown,
-      execution,
-      node: nodeOf(execution as Parameters<typeof nodeOf>[0]),
+      execution: attemptId,
+      node: nodeOf(attemptId as Parameters<typeof nodeOf>[0]),
       usual_ms: usualDurations(state)(job),
     };
   if (condition?.state === 'late')
@@ -154,7 +154,7 @@ function runDetails(
 ): Omit<ShownProblem, 'job' | 'state'> {
   const { job, failures, misses, sinceMs } = affected;
   const { run, node, attempt, startedMs, line, reason } = evidence;
-  const { dueMs, atMs, execution } = run;
+  const { dueMs, atMs, attemptId } = run;
   const at = timeOf(atMs);
   if (run.state === 'missed')
     return {
@@ -165,8 +165,8 @@ function runDetails(
       error: reasonText(reason ?? undefined),
       ...(reason && explainedJson(reason)),
     };
-  if (run.state === 'late') return { at, since: timeOf(dueMs), late_ms: atMs - dueMs, execution, node };
-  if (execution === '') return { at };
+  if (run.state === 'late') return { at, since: timeOf(dueMs), late_ms: atMs - dueMs, execution: attemptId, node };
+  if (attemptId === '') return { at };
   const lastSuccess = state.job(job)?.lastSuccess ?? null;
   const successMs = lastSuccess === null ? sinceMs : wallMsOfInstant(lastSuccess);
   const change = lastSuccess && state.jobChanges(job).find(({ by }) => by.atMs > successMs && by.atMs < startedMs);
@@ -175,7 +175,7 @@ function runDetails(
   return {
     spread: failing > 0 && nodes > 1 ? { failing, nodes } : undefined,
     at: timeOfNs(evidence.finishedAtNs),
-    execution,
+    execution: attemptId,
     node,
     attempt,
     duration_ms: evidence.durationMs,

@@ -203,7 +203,7 @@ export class ProblemWatch {
           for (const name of gone)
             sources.writes.propose({ type: 'lapseAgent', name, nowMs: wallMs(Math.trunc(settledMs)) }, () => undefined);
         });
-        sources.activeWork.running(({ executions }) => this.#raiseHangs(executions, sources.nowMs()));
+        sources.activeWork.running(({ attempts }) => this.#raiseHangs(attempts, sources.nowMs()));
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>
             this.#propose({
@@ -300,7 +300,7 @@ export class ProblemWatch {
         sinceMs,
         raisedMs: wallMs(Math.trunc(nowMs)),
         limit: formatDuration(limitMs),
-        execution: attemptIdOf(stamp, node),
+        attemptId: attemptIdOf(stamp, node),
       };
       return [{ job, alarm: { event: 'slow', explanation: '', isUnasked: true, ...raised } as const }];
     });
@@ -459,7 +459,7 @@ function changedJobs(stored: readonly ProblemWithJobs[], conditions: Conditions)
       else if (
         found.condition.state === condition.state &&
         found.condition.explanation === condition.explanation &&
-        found.condition.execution === condition.execution &&
+        found.condition.attemptId === condition.attemptId &&
         belongsTo(problem, found)
       )
         unchanged.add(job);

@@ -45,7 +45,7 @@ const READ_RETRIES = 1_000;
 
 /** Undefined if the previous attempt wasn't refused. */
 function hostOfRefusal(state: StateReads, work: UnplacedWork): string | undefined {
-  const previous = work.repeats && state.execution(work.job, work.repeats);
+  const previous = work.repeats && state.attempt(work.job, work.repeats);
   const job = previous?.retryDelayMs === undefined ? undefined : state.job(work.job);
   return job && calledHost(state, hostOf(job), work);
 }

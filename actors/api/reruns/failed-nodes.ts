@@ -51,7 +51,7 @@ export function failedNodesOf(services: Reads, run: Run): readonly NodeName[] {
  */
 export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | string {
   const { state } = services;
-  const attempts = state.executions(job.name);
+  const attempts = state.attemptsOfJob(job.name);
   if (attempts.length === 0) return 'has not run yet';
   const most = selectorFor(job).maxNodes(untaggedRule(services));
   // If a job normally runs on several nodes, a run on a node that the user has selected is only a trial run. It doesn't

@@ -27,7 +27,7 @@ export const repeatedBy = {
 
 /** Describes a run that has repeated another one, in the format of the API. Undefined if there is none. */
 export function shownRepetition(sources: TriggerSources, repetition: StoredRun | null) {
-  const last = repetition?.executions.at(-1);
+  const last = repetition?.allAttempts.at(-1);
   if (repetition === null || last === undefined) return undefined;
   const { job, scheduledAtMs: dueMs, result, runStamp } = repetition;
   const times = new LocalTimes(zoneOfJob(sources.rules, sources.state.job(job)), dueMs);

@@ -31,7 +31,7 @@ export function readActivity(
   done: (activity: Activity) => void,
 ): void {
   const { activeWork, after } = services;
-  activeWork.running(({ executions: running }) =>
+  activeWork.running(({ attempts: running }) =>
     activeWork.waiting(null, (waiting) =>
       activeWork.busyJobs((jobs) => runInSlices(activityOf(services, jobs, running, waiting, isCounted), after, done)),
     ),

@@ -149,9 +149,9 @@ const listAttempts = route('GET /v1/jobs/:job/executions', {
       runInSlices(readListedAttempts(state, job.name), services.after, (attempts) => {
         // The sort is stable, so attempts with the same value remain in the order in which they are stored. The whole
         // list is then reversed, as in Dkron.
-        const executions = attempts.filter(({ wiped }) => !wiped).sort(order);
-        if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
-        answerEach(items(executions), executions.length);
+        const shown = attempts.filter(({ wiped }) => !wiped).sort(order);
+        if ((query._order ?? 'DESC') === 'DESC') shown.reverse();
+        answerEach(items(shown), shown.length);
       });
   },
 });
@@ -161,7 +161,7 @@ const INSTANCES_PER_SLICE = 200;
 
 /** For a job with `per_node`, these are the latest attempt on each node, and all that are running. */
 function* readListedAttempts(state: StateReads, job: JobName): TimeSliced<readonly AttemptRecord[]> {
-  if (state.get('perNodeJobs', job) === undefined) return state.executions(job);
+  if (state.get('perNodeJobs', job) === undefined) return state.attemptsOfJob(job);
   const names = yield* readInstanceNames(state, job);
   const ofInstances = yield* mapInSlices(names, INSTANCES_PER_SLICE, (name) => {
     const running = state.openAttempts(name);
@@ -200,10 +200,10 @@ interface AttemptPath {
 export function attemptInPath(state: StateReads, path: AttemptPath): AttemptRecord | undefined {
   if (!isJobOrInstanceName(path.job)) return undefined;
   const job = jobName(path.job);
-  if (possibleId.test(path.execution)) return state.execution(job, path.execution as AttemptId);
+  if (possibleId.test(path.execution)) return state.attempt(job, path.execution as AttemptId);
   const runStamp = stampOfRunId(path.execution);
   if (runStamp === null) return undefined;
-  const last = lastAttempts(state.run({ job: ownerOfRun(state, job, runStamp), runStamp })?.executions ?? []);
+  const last = lastAttempts(state.run({ job: ownerOfRun(state, job, runStamp), runStamp })?.allAttempts ?? []);
   return last.length === 1 ? last[0] : undefined;
 }
 
@@ -492,7 +492,7 @@ function findRunning(
   { job, node, owner, prefix, isOldestFirst }: AttemptsQuery,
   done: (running: readonly AttemptRecord[]) => void,
 ): void {
-  activeWork.executions(job, (attempts) => {
+  activeWork.attempts(job, (attempts) => {
     const running = attempts.filter((one) => (node === undefined || one.node === node) && one.job.startsWith(prefix));
     if (isOldestFirst) running.reverse();
     if (owner === undefined) done(running);

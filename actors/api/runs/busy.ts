@@ -23,7 +23,7 @@ const listBusy = route('GET /v1/busy', {
           const sorted = theirs.toSorted((a, b) =>
             a.startedAtNs < b.startedAtNs ? -1 : Number(a.startedAtNs > b.startedAtNs),
           );
-          return sorted.map((busy) => busyJson(busy, state.execution(busy.job, busy.id)));
+          return sorted.map((busy) => busyJson(busy, state.attempt(busy.job, busy.id)));
         }),
       ),
 });

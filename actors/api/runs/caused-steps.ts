@@ -75,7 +75,7 @@ function* readCaused(
   const withDates = datesFrom(services);
   const steps = later
     .filter((step) => isVisible(step.job))
-    .map(({ job, runStamp, state, reason, executions: [attempt] }) => ({
+    .map(({ job, runStamp, state, reason, allAttempts: [attempt] }) => ({
       job,
       run: runStamp === null ? undefined : runId(runStamp),
       state,

@@ -179,8 +179,8 @@ function runJson(
   delay: Delay | null,
   isCritical: boolean,
 ): ValueOf<typeof chainRun> {
-  const { runStamp, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
-  const last = executions.at(-1);
+  const { runStamp, job, state, dueMs, startMs, endMs, allAttempts, parents, repeats, usualMs } = run;
+  const last = allAttempts.at(-1);
   const retry =
     state === 'waiting' && runStamp !== null ? waitingAttemptsOfRun(services.state, { job, runStamp })[0] : undefined;
   const reason = run.reason || (retry === undefined ? '' : (shownAttempt(services, retry)?.text ?? ''));
@@ -194,7 +194,7 @@ function runJson(
     started_at: startMs === null ? undefined : timeOf(startMs),
     ended_at: endMs === null ? undefined : timeOf(endMs),
     execution: last === undefined ? undefined : attemptIdOf(last.stamp, last.node),
-    executions: executions.length,
+    executions: allAttempts.length,
     after: parents,
     repeats: repeats === null ? undefined : runId(repeats),
     marked_by: last?.startedBy?.how === 'done' ? last.startedBy.who : undefined,

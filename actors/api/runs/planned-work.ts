@@ -43,7 +43,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const listed = findNotDone(state, job, workOfPlan(planned));
     const ref = { job: job.name, runStamp: withLatestTry(services, planned).runStamp };
     const stored = state.run(ref);
-    const last = stored?.executions.at(-1);
+    const last = stored?.allAttempts.at(-1);
     const attempts = stored?.result === null ? waitingAttemptsOfRun(state, ref) : [];
     // `next_attempt_at` already explains a retry that only waits for its time.
     const waiting = attempts.find(({ isHeld, dueAtMs }) => isHeld || dueAtMs <= nowMs());

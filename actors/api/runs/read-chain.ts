@@ -53,7 +53,7 @@ export interface ChainRun extends ChainTimes {
   /** Null if the job hasn't run. */
   readonly runStamp: Stamp | null;
   readonly state: ChainState;
-  readonly executions: readonly AttemptRecord[];
+  readonly allAttempts: readonly AttemptRecord[];
   /** The earlier run that this one has repeated. Null if it is not a rerun. */
   readonly repeats: Stamp | null;
   /** Why the job hasn't run, such as `load failed`. Empty if it has. */
@@ -240,7 +240,7 @@ export function* readChain(
 }
 
 function withTimes(
-  { job, runStamp, scheduledAtMs, startedBy, executions, result, repeats }: FoundRun,
+  { job, runStamp, scheduledAtMs, startedBy, allAttempts, result, repeats }: FoundRun,
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
 ): Omit<ChainRun, 'hadNothingToDo' | 'notDone'> {
@@ -248,12 +248,12 @@ function withTimes(
     ...(startedBy?.parents ?? []).map((parent) => parent.runStamp),
     ...(repeats === null ? [] : [repeats]),
   ];
-  const starts = executions.map((one) => wallMsOf(one.startedAtNs));
-  const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
+  const starts = allAttempts.map((one) => wallMsOf(one.startedAtNs));
+  const ends = allAttempts.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
     job,
     runStamp,
-    executions,
+    allAttempts,
     repeats,
     usualMs,
     reason: '',
@@ -262,7 +262,7 @@ function withTimes(
     parents: before.flatMap((parent) => positions.get(parent) ?? []),
     startMs: starts.length === 0 ? null : wallMs(Math.min(...starts)),
     endMs: result === null || ends.length === 0 ? null : wallMs(Math.max(...ends)),
-    state: result ?? (executions.some(({ state }) => state.result === 'running') ? 'running' : 'waiting'),
+    state: result ?? (allAttempts.some(({ state }) => state.result === 'running') ? 'running' : 'waiting'),
   };
 }
 
@@ -300,7 +300,7 @@ function* addIdleJobs(
       runs.push({
         job: child.name,
         runStamp: null,
-        executions: [],
+        allAttempts: [],
         repeats: null,
         hadNothingToDo: false,
         notDone: findBlocked(state, child, run, search),

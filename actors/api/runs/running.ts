@@ -64,9 +64,9 @@ export class ActiveWork {
   }
 
   /** The running attempts of one job, or of all jobs. */
-  executions(job: JobName | null, done: (attempts: readonly AttemptRecord[]) => void): void {
-    if (job === null) this.#running.get(({ executions }) => done(executions));
-    else if (this.#isPerNode(job)) this.#running.get(({ executions }) => done(ofInstances(executions, job)));
+  attempts(job: JobName | null, done: (attempts: readonly AttemptRecord[]) => void): void {
+    if (job === null) this.#running.get(({ attempts }) => done(attempts));
+    else if (this.#isPerNode(job)) this.#running.get(({ attempts }) => done(ofInstances(attempts, job)));
     else done(latestFirst(this.#sources.state.openAttempts(job)));
   }
 

@@ -91,7 +91,7 @@ interface Selection {
 
 function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }: Wish): TimeSliced<Selection | null> {
   const runStamp = run === undefined ? null : stampOfRunId(run);
-  const stored = runStamp === null ? state.executions(job) : (state.run({ job, runStamp })?.executions ?? []);
+  const stored = runStamp === null ? state.attemptsOfJob(job) : (state.run({ job, runStamp })?.allAttempts ?? []);
   const attempts = latestFirst(stored.filter(isStoppable));
   const running = new Set(attempts.map((attempt) => attempt.runStamp));
   if (running.size > 0 && !waiting)
@@ -149,7 +149,7 @@ function stoppedAttempts(state: StateReads, { item, attempts }: Selection): read
 }
 
 const storedOf = (state: StateReads, { job, stamp, node }: AttemptRecord) =>
-  state.execution(job, attemptIdOf(stamp, node));
+  state.attempt(job, attemptIdOf(stamp, node));
 
 /** The attempts of a deleted job are removed when they end. */
 const currentOf = (state: StateReads, attempt: AttemptRecord): AttemptRecord => storedOf(state, attempt) ?? attempt;

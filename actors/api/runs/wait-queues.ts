@@ -80,7 +80,7 @@ function callsHost(job: JobRecord | null, name: string): boolean {
 /** Whether the end of an attempt lets a queue advance. Queues that aren't listed here have no common rate. */
 const advances: Partial<Record<WaitCode, (name: string, job: () => JobRecord | null, end: RunEntry) => boolean>> = {
   pool: (name, job) => job()?.pool === name,
-  node: (name, _, { execution }) => name === '' || (execution !== null && nodeOf(execution) === name),
+  node: (name, _, { attemptId }) => name === '' || (attemptId !== null && nodeOf(attemptId) === name),
   connection: (name, job) => callsHost(job(), name),
   launch: () => true,
 };

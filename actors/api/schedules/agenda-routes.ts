@@ -47,10 +47,10 @@ function findActiveJobs(
   { activeWork }: Pick<Services, 'activeWork'>,
   done: (active: ReadonlyMap<JobName, WallMs | null>) => void,
 ): void {
-  activeWork.running(({ executions }) => {
+  activeWork.running(({ attempts }) => {
     activeWork.waitingAndNextRetries(1, (waiting) => {
       activeWork.held(null, (held) => {
-        const known = [...executions, ...waiting].map(({ job }) => [job, null] as const);
+        const known = [...attempts, ...waiting].map(({ job }) => [job, null] as const);
         done(new Map([...known, ...held.map(({ job, dueAtMs }) => [job, dueAtMs] as const)]));
       });
     });
@@ -184,7 +184,7 @@ function itemJson(
   const { rules } = services;
   const { schedule, timezone, parentJob, after, tags } = job;
   const run =
-    read ?? (runStamp === undefined ? null : (services.state.run({ job: name, runStamp })?.executions.at(-1) ?? null));
+    read ?? (runStamp === undefined ? null : (services.state.run({ job: name, runStamp })?.allAttempts.at(-1) ?? null));
   const isPlanned = planKey !== undefined;
   const past = run && {
     execution: attemptIdOf(run.stamp, run.node),

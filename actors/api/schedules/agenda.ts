@@ -374,7 +374,7 @@ type AddPast = (state: AgendaState, reason: Reason | undefined, item: PastItem) 
 function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Found): void {
   const { state, rules } = sources;
   const { fromMs, toMs } = query;
-  const stored = state.runs(job.name, runLimits.attemptsPerJob).filter(({ executions }) => executions.length > 0);
+  const stored = state.runs(job.name, runLimits.attemptsPerJob).filter(({ allAttempts }) => allAttempts.length > 0);
   /** The entries in which a due time of a frequent job was already counted. */
   const added = new Set<string>();
   const add: AddPast = (kind, reason, { runs = 1, ...item }) => {
@@ -398,7 +398,7 @@ function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Fo
       if ((run?.cause === 'schedule' && open.has(atMs)) || !isSelectedRun(query, job, run)) continue;
       add(kind, reason, {
         atMs,
-        run: isUnrun ? null : (run?.executions.at(-1) ?? null),
+        run: isUnrun ? null : (run?.allAttempts.at(-1) ?? null),
         runStamp,
         runs: runsInMinute(range, atMs),
       });
@@ -414,7 +414,7 @@ function runsInMinute({ firstMs, lastMs, count, isEven }: DueRange, atMs: WallMs
 }
 
 const isSelectedRun = ({ nodes, hasNode }: AgendaQuery, job: ListedJob, run: StoredRun | undefined): boolean =>
-  nodes === null || run === undefined ? hasNode(job) : run.executions.some(({ node }) => nodes.has(node));
+  nodes === null || run === undefined ? hasNode(job) : run.allAttempts.some(({ node }) => nodes.has(node));
 
 /** Adds the runs that are running or waiting, and returns the due times of those that have begun. */
 function addOpenRuns(
@@ -433,8 +433,8 @@ function addOpenRuns(
   );
   const open = new Set<WallMs>();
   for (const run of stored) {
-    const { runStamp, scheduledAtMs: atMs, executions } = run;
-    const running = runningOf(executions);
+    const { runStamp, scheduledAtMs: atMs, allAttempts } = run;
+    const running = runningOf(allAttempts);
     // A run on several nodes may be running on some of them while it waits on the others.
     const isWaiting = waiting.delete(runStamp);
     // If a run is repeated, the agenda shows the first result.
@@ -443,7 +443,7 @@ function addOpenRuns(
     if (isSelectedRun(query, job, run))
       add(running === undefined ? 'waiting' : 'running', undefined, {
         atMs,
-        run: running ?? executions.at(-1) ?? null,
+        run: running ?? allAttempts.at(-1) ?? null,
       });
   }
   if (!query.hasNode(job)) return open;

@@ -213,7 +213,7 @@ export class ExpectedStarts {
     const keepsNode = job.retry?.elsewhere !== true;
     for (const run of state.openRuns(job.name)) {
       const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run), runnable: run.runnable };
-      const running = runningOf(run.executions);
+      const running = runningOf(run.allAttempts);
       if (running !== undefined) yield { ...ofRun, atMs: startOf(running), cause: 'running' };
       for (const { runStamp, dueAtMs, node, reason } of known) {
         const cause = reason === 'retry' ? 'retry' : 'hours';

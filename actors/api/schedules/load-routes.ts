@@ -274,7 +274,7 @@ const planLoad = route('POST /v1/forecast/plan', {
           if (window === undefined) finish(movable.map(() => byMinutes ?? 0));
           else {
             const chains = movable.map(({ chain }) => chain);
-            runInSlices(spreadChains(chains, forecast.load.expected().executions, window), services.after, finish);
+            runInSlices(spreadChains(chains, forecast.load.expected().attempts, window), services.after, finish);
           }
         },
         new Set(jobs),
@@ -323,8 +323,8 @@ function stepsOf(perMinute: Float64Array): number[] {
 function loadJson({ state }: Pick<Services, 'state'>, { fromMs, nodesOf, load }: Forecast): ValueOf<typeof loadSchema> {
   const sizes = new Map(state.list('pools').map(({ name, size }) => [name, size]));
   const expected = load.expected(sizes);
-  const runs = stepsOf(expected.executions);
-  const minutes = inPeriod(expected.executions);
+  const runs = stepsOf(expected.attempts);
+  const minutes = inPeriod(expected.attempts);
   const busiest = Math.max(...minutes);
   const step = Math.floor(minutes.findIndex((value) => value >= busiest - ROUNDING_ERROR) / STEP_MINUTES);
   const pools = [...expected.pools].map(([name, pool]) => {

@@ -304,9 +304,9 @@ function findLastFailure(state: StateReads, job: EndedJob, nowMs: WallMs): Ended
   let latest: readonly AttemptRecord[] = [];
   for (const count of [USUALLY_READ, runLimits.attemptsPerJob]) {
     const runs = state.runs(job.name, count);
-    latest = runs.flatMap(({ executions }) => executions);
+    latest = runs.flatMap(({ allAttempts }) => allAttempts);
     const failure = runs.findLast((run) => isFailedResult(run.result) && !isTrialRun(run));
-    if (failure !== undefined) return { ...job, at: Math.max(...failure.executions.map(endOf)) };
+    if (failure !== undefined) return { ...job, at: Math.max(...failure.allAttempts.map(endOf)) };
   }
   // If the attempt is no longer stored, it isn't known whether the run has failed.
   return latest.some((attempt) => endOf(attempt) === job.at) ? null : job;

@@ -60,7 +60,7 @@ export class StateSubscription {
     jobTexts.clear();
     problems.changesMissed();
     launches.recheck();
-    const runs = (name: JobName, id: AttemptId): boolean => this.#state.execution(name, id)?.state.result === 'running';
+    const runs = (name: JobName, id: AttemptId): boolean => this.#state.attempt(name, id)?.state.result === 'running';
     executions.recheck(runs);
     follows.recheck(runs);
   }

@@ -268,7 +268,7 @@ export class ActorWrites<Message> implements Writes {
       const id = attemptIdOf(stamp, node);
       // The attempt may have ended already. Its end is only reported once, so a request that only begins to wait now
       // would wait forever.
-      const runs = this.#state.execution(job, id)?.state.result === 'running';
+      const runs = this.#state.attempt(job, id)?.state.result === 'running';
       if (!stopped.ok || !awaitEnd || !runs) done(stopped);
       else if (!isGivenUp) giveUp = this.#attemptWaits.begin(job, id, () => done(stopped));
     });

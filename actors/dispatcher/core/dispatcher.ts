@@ -568,7 +568,7 @@ export class DispatcherCore {
    */
   #finishedLate(now: Now, finished: FinishedWork, out: Effect[]): void {
     const { id, job } = finished;
-    const stored = job === null ? undefined : this.#stored.execution(currentName(this.#stored, job), id);
+    const stored = job === null ? undefined : this.#stored.attempt(currentName(this.#stored, job), id);
     const record = stored ?? this.#stored.get('attempts', lostAttemptKey(id));
     if (record?.state.type === 'lost' && finished.resultWithinMs === undefined)
       this.#ends.add(now.monoMs, annotationOf(record, finished, now));
@@ -707,7 +707,7 @@ export class DispatcherCore {
   }
 
   check(): void {
-    assert(this.#term !== null || this.#attempts.size === 0, 'only a leader may track executions');
+    assert(this.#term !== null || this.#attempts.size === 0, 'only a leader may track attempts');
     this.#attempts.check();
     this.#placement.check();
   }

@@ -10,11 +10,11 @@ import type { StoredRuns } from './types.ts';
  * then handle it like an open one: stop it, and pass its result to the processors.
  */
 export function startOfLost(stored: StoredRuns, name: JobName, id: AttemptId): AttemptStart | undefined {
-  const record = stored.execution(currentName(stored, name), id);
+  const record = stored.attempt(currentName(stored, name), id);
   const job = record && stored.job(record.job);
   if (job === undefined || record?.state.type !== 'lost') return undefined;
   const attempts = {
-    execution: (of: JobName, ...key: Parameters<typeof attemptIdOf>) => stored.execution(of, attemptIdOf(...key)),
+    attempt: (of: JobName, ...key: Parameters<typeof attemptIdOf>) => stored.attempt(of, attemptIdOf(...key)),
     get: (run: RunRef) => stored.get('runs', keyOfRun(run.job, run.runStamp)),
   };
   const { keepsSlot, ...start } = attemptStart(job, record, null, attempts, stored);

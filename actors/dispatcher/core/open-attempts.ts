@@ -278,17 +278,17 @@ export class OpenAttempts {
 
   check(): void {
     for (const [id, { start, ended, phase }] of this.#byId) {
-      assert(start.id === id, 'an execution must be stored under its own ID');
-      assert(ended === null || phase === 'ending', 'only an ending execution may have a result');
+      assert(start.id === id, 'an attempt must be stored under its own ID');
+      assert(ended === null || phase === 'ending', 'only an ending attempt may have a result');
     }
     const onNodes = [...this.#nodes.all()].reduce((sum, { openCount }) => sum + openCount, 0);
-    assert(onNodes === this.#byId.size, 'each execution must be counted on its node');
+    assert(onNodes === this.#byId.size, 'each attempt must be counted on its node');
     const ending = [...this.#byId.values()].filter(({ phase }) => phase === 'ending').length;
     const endingOnNodes = [...this.#nodes.all()].reduce((sum, { endingCount }) => sum + endingCount, 0);
-    assert(endingOnNodes === ending, 'each ending execution must be counted on its node');
+    assert(endingOnNodes === ending, 'each ending attempt must be counted on its node');
     let lastMs = Number.NEGATIVE_INFINITY;
     for (const attempt of this.#unacknowledged) {
-      assert(this.#byId.get(attempt.start.id) === attempt, 'only an open execution may wait for an acknowledgement');
+      assert(this.#byId.get(attempt.start.id) === attempt, 'only an open attempt may wait for an acknowledgement');
       assert(
         attempt.phase === 'starting' && attempt.sentAtMs !== null,
         'only a sent start may wait for an acknowledgement',
@@ -297,10 +297,10 @@ export class OpenAttempts {
       lastMs = resendAtMs(attempt);
     }
     for (const attempt of this.#stopping) {
-      assert(this.#byId.get(attempt.start.id) === attempt, 'only an open execution may be stopped');
+      assert(this.#byId.get(attempt.start.id) === attempt, 'only an open attempt may be stopped');
       assert(
         attempt.start.stop !== null && attempt.phase !== 'ending',
-        'only an execution with a stop request may be stopped',
+        'only an attempt with a stop request may be stopped',
       );
     }
   }

@@ -11,7 +11,7 @@ import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
 import type { OpenAttempt, StoredRuns } from './types.ts';
 
 const storedProgress = (stored: StoredRuns, start: AttemptStart): OutsideProgress =>
-  stored.execution(start.job, start.id)?.progress ?? noProgress;
+  stored.attempt(start.job, start.id)?.progress ?? noProgress;
 
 /** Returns the item that records the reported progress of an attempt, unless the state already contains it. */
 export function changedProgress(stored: StoredRuns, start: AttemptStart, progress: OutsideProgress): ProgressItem[] {

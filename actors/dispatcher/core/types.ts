@@ -138,7 +138,7 @@ export interface OpenAttempt {
 }
 
 /** The part of the state that the core reads. */
-export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'single' | 'execution' | 'attemptsByRun'>;
+export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'single' | 'attempt' | 'attemptsByRun'>;
 
 /** Work that has no node yet, with the job settings that are needed to choose one. */
 export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'type'>;

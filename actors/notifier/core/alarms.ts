@@ -126,15 +126,15 @@ export class Alarms {
       const open = this.#reads.openAttempts(name).toSorted((a, b) => Number(a.startedAtNs - b.startedAtNs));
       // A problem only stores this many alarms. Further attempts are reported when these have ended.
       for (const record of open.slice(0, ALARMS_PER_JOB)) {
-        const [sinceMs, execution] = [workingSinceMs(record, nowMs), idOf(record)];
+        const [sinceMs, attemptId] = [workingSinceMs(record, nowMs), idOf(record)];
         if (nowMs > sinceMs + slowMs)
-          report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '');
+          report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', attemptId }, () => '');
       }
     }
     const missed = alarms.doneBy === null || job.disabled ? null : this.#missedDeadline(job, alarms.doneBy, nowMs);
     if (missed !== null) {
       const { deadlineMs: sinceMs, dueMs: forMs } = missed;
-      report({ event: 'deadline', sinceMs, limit: alarms.doneBy ?? '', execution: '', forMs }, () =>
+      report({ event: 'deadline', sinceMs, limit: alarms.doneBy ?? '', attemptId: '', forMs }, () =>
         this.#delayReason(job, forMs, nowMs),
       );
     }
@@ -149,7 +149,7 @@ export class Alarms {
       ? findOverdueSince(this.#reads, job, { overdueMs, nowMs }, [...this.#pauses.values()])
       : null;
     if (sinceMs !== null) {
-      const overdue = { event: 'overdue', sinceMs, limit: job.notify?.overdueAfter ?? '', execution: '' } as const;
+      const overdue = { event: 'overdue', sinceMs, limit: job.notify?.overdueAfter ?? '', attemptId: '' } as const;
       report(overdue, () => this.#delayReason(job, sinceMs, nowMs));
     }
     return raised;
@@ -186,5 +186,5 @@ function alarmsOf({ notify }: JobRecord) {
 }
 
 /** Returns a text that is the same each time the same alarm is raised. */
-const keyOf = ({ event, sinceMs, limit, execution }: Omit<JobAlarm, 'raisedMs' | 'explanation'>): string =>
-  `${event} ${limit} ${event === 'deadline' ? sinceMs : execution}`;
+const keyOf = ({ event, sinceMs, limit, attemptId }: Omit<JobAlarm, 'raisedMs' | 'explanation'>): string =>
+  `${event} ${limit} ${event === 'deadline' ? sinceMs : attemptId}`;

@@ -86,7 +86,7 @@ interface NotifierReads {
   /** Returns the last definition of a deleted job, and its permanent ID. */
   deletedJob(name: JobName): (Addressee & { readonly id: string }) | undefined;
   /** All stored attempts of a run. */
-  executions(job: JobName, runStamp: Stamp): readonly AttemptRecord[];
+  attemptsOfRun(job: JobName, runStamp: Stamp): readonly AttemptRecord[];
   openAttempts(job: JobName): readonly AttemptRecord[];
   /** The parameters of a run, with dates in place of their placeholders. */
   paramsOf(run: Run): StringMap;
@@ -359,7 +359,7 @@ export class NotifierCore {
 
   /** Reads an attempt with its output. Returns null if it is no longer stored. */
   run(job: JobName, runStamp: Stamp, id: string): NotifiedAttempt | null {
-    const attempts = this.#options.reads.executions(this.#storedName(job, id as AttemptId), runStamp);
+    const attempts = this.#options.reads.attemptsOfRun(this.#storedName(job, id as AttemptId), runStamp);
     const record = attempts.find((each) => idOf(each) === id);
     return record === undefined ? null : this.#runOf(record, attempts);
   }
@@ -400,7 +400,7 @@ export class NotifierCore {
 
   /** Returns the attempt that has made a run succeed. Null if it is no longer stored. */
   #successOf(job: JobName, runStamp: Stamp): NotifiedAttempt | null {
-    const attempts = this.#options.reads.executions(job, runStamp);
+    const attempts = this.#options.reads.attemptsOfRun(job, runStamp);
     const record = attempts.findLast(isLateSuccess) ?? decisiveAttempt(attempts, 'succeeded');
     if (record !== undefined) return this.#runOf(record, attempts);
     return this.#gone?.runStamp === runStamp ? this.#gone : null;
@@ -453,7 +453,7 @@ export class NotifierCore {
   }
 
   #firstAttempt({ job, id, runStamp, attempt }: Opened['start']): AttemptRecord | undefined {
-    return (attempt === 1 ? this.#record(job, id) : undefined) ?? this.#options.reads.executions(job, runStamp)[0];
+    return (attempt === 1 ? this.#record(job, id) : undefined) ?? this.#options.reads.attemptsOfRun(job, runStamp)[0];
   }
 
   #ended(step: Step, change: Ended): void {
@@ -473,8 +473,8 @@ export class NotifierCore {
     if (!change.isRetried) this.#reportEnd(step, run, change.problem !== undefined);
   }
 
-  #endedAfterDeletion(step: Step, { execution, output, result }: DroppedEnd): void {
-    const run = withOutput(execution, output);
+  #endedAfterDeletion(step: Step, { attempt, output, result }: DroppedEnd): void {
+    const run = withOutput(attempt, output);
     if (run.outcome !== 'success' || this.#gone?.runStamp !== run.runStamp) this.#gone = run;
     this.#checkUsage(step, run);
     this.#reportEnd(step, run);
@@ -485,9 +485,9 @@ export class NotifierCore {
 
   /** A deleted job has no problems, so the state has no event for the end of the run that was still in progress. */
   #lastRunEnded(step: Step, run: NotifiedAttempt, result: RunResult): void {
-    const { job, runStamp, id: execution } = run;
+    const { job, runStamp, id: attemptId } = run;
     const [atMs, about] = [step.nowMs, { job, problem: undefined, order: Number.MAX_SAFE_INTEGER }];
-    const failed = { state: 'failed', runStamp, dueMs: atMs, atMs, count: 1, execution } as const;
+    const failed = { state: 'failed', runStamp, dueMs: atMs, atMs, count: 1, attemptId } as const;
     const event: JobEvent = isFailedResult(result)
       ? { ...about, type: 'failure', evidence: { ...noEvidence, run: failed, startedMs: atMs } }
       : {
@@ -564,7 +564,8 @@ export class NotifierCore {
   #runEnded(step: Step, { job: name, runStamp, status, result, ...change }: RunEnded): void {
     const isCorrection = change.isCorrection === true;
     if (result === null || (isCorrection && result !== 'succeeded')) return;
-    const attempts = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
+    const attempts =
+      change.dropped === undefined ? this.#options.reads.attemptsOfRun(name, runStamp) : [change.dropped];
     if (isFailedStatus(status)) this.#reportDroppedRetries(step, name, attempts);
     // The failure of a job that still exists is reported as an event of its problem.
     if (isFailedResult(result) && change.dropped === undefined) return;

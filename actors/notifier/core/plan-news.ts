@@ -77,7 +77,7 @@ function eventOf(
       dueMs: plans.sinceMs,
       atMs: plans.sinceMs,
       count: plans.waiting,
-      execution: '',
+      attemptId: '',
     } as const;
     const event = runEventOf(job, id, { ...noEvidence, run, startedMs: plans.sinceMs });
     if (concerns(event, listener)) return event;

@@ -82,7 +82,7 @@ function runOfEvidence(job: JobName, evidence: RunEvidence): NotifiedAttempt {
   // A run that has only failed by leaving out nodes has no failed attempt.
   const outcome = cause?.code === 'incomplete' ? 'success' : failure;
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
-  const { execution: id, runStamp } = run;
+  const { attemptId: id, runStamp } = run;
   const named = cause && namedValuesOf(cause);
   const ending = way && {
     ...plainEnding(way, error),
@@ -128,14 +128,14 @@ function writeTrouble(
   if ('alarm' in event)
     return alarmNotification(name, event.alarm, event.type === 'slow' ? slowRun(sources, name, event.alarm) : null);
   const { evidence } = event;
-  const { runStamp, execution, dueMs, atMs } = evidence.run;
+  const { runStamp, attemptId, dueMs, atMs } = evidence.run;
   if (event.type === 'late') {
     const cause = part?.problem.cause ?? evidence.cause;
     const why = cause === undefined ? '' : lateReasonOf(cause, part?.problem, evidence);
     return lateNotification(name, evidence.node, { dueAtMs: dueMs, startedAtMs: atMs }, why);
   }
   if (evidence.reason !== null) return writeMiss(sources, event, evidence.reason, part);
-  const stored = isAlone ? sources.run(name, runStamp, execution) : null;
+  const stored = isAlone ? sources.run(name, runStamp, attemptId) : null;
   // After a late success, only the problem still knows what had gone wrong.
   const isCorrected = stored?.outcome === 'success' && evidence.cause?.code !== 'incomplete';
   const run = stored === null || isCorrected ? runOfEvidence(name, evidence) : stored;
@@ -197,11 +197,11 @@ function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node 
   return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);
 }
 
-function slowRun(sources: TextSources, job: JobName, { execution, sinceMs }: JobAlarm): NotifiedAttempt {
-  const { runStamp = stamp(0n), attempt = 1 } = sources.runningAttempt(job, execution) ?? {};
-  const node = nodeOf(execution as AttemptId);
+function slowRun(sources: TextSources, job: JobName, { attemptId, sinceMs }: JobAlarm): NotifiedAttempt {
+  const { runStamp = stamp(0n), attempt = 1 } = sources.runningAttempt(job, attemptId) ?? {};
+  const node = nodeOf(attemptId as AttemptId);
   const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
-  return soleAttempt({ ...begun, id: execution, job, runStamp, attempt, output: '' });
+  return soleAttempt({ ...begun, id: attemptId, job, runStamp, attempt, output: '' });
 }
 
 /** Returns the message about jobs that a problem affects. `isOver`: whether all of them have succeeded since. */

@@ -32,7 +32,7 @@ function isOutdated(sources: NewsSources, event: JobEvent, nowMs: WallMs): boole
     case 'slow':
     case 'overdue':
       return !raisedAlarms(sources.state, name).some(
-        (one) => one.event === event.type && one.execution === event.alarm.execution,
+        (one) => one.event === event.type && one.attemptId === event.alarm.attemptId,
       );
     case 'missed':
       // A run in the future was recorded as missed while the clock was ahead, and will still take place.

@@ -256,7 +256,7 @@ function importAttempt(ledger: Ledger, { record, output }: Item<'execution'>): b
   const { runs } = ledger;
   const job = ledger.job(record.job);
   if (job === undefined || record.state.result === 'running' || runs.get(record)?.result === null) return false;
-  if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
+  if (runs.attempt(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
   const {
     startedAs: _,

@@ -714,11 +714,11 @@ function* historyFrames(
   for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
     isEarlier(a, b) ? -1 : 1,
   )) {
-    const { shortOutput, compressedBytes: _, ...execution } = attempt;
+    const { shortOutput, compressedBytes: _, ...stored } = attempt;
     const output =
       shortOutput ??
       (attempt.outputBytes === 0 ? undefined : plainOutput(attempt, snapshot.get('outputs', outputKey(attempt))));
-    const record = attemptCodec.encode(execution);
+    const record = attemptCodec.encode(stored);
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
   const absences = notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name));

@@ -25,22 +25,22 @@ const MAX_MANUAL_DELAY_MS = 1_000;
  */
 export function storeConvertedRun(
   runs: RunLedger,
-  executions: readonly PreviousAttempt[],
+  previous: readonly PreviousAttempt[],
   open?: PreviousOpenRun,
   known?: OutcomeKind,
 ): Run {
-  const begun = open ?? executions[0];
-  assert(begun !== undefined, 'a run must have an execution or a record');
+  const begun = open ?? previous[0];
+  assert(begun !== undefined, 'a run must have an attempt or a record');
   const { job, runStamp, scheduledAtMs, cause, input } = begun;
   const isRepeating = cause === 'manual' && wallMsOf(wallNs(runStamp)) - scheduledAtMs > MAX_MANUAL_DELAY_MS;
   const startedBy = begun.startedBy ?? (isRepeating ? ({ how: 'backfill', who: '' } as const) : undefined);
   const details = { ...(input && { input }), ...(startedBy && { startedBy }) };
   const attempts = guessRepetitions(
-    executions.map(({ nodeCounts: _, ...attempt }) => ({ ...attempt, ...details })),
+    previous.map(({ nodeCounts: _, ...attempt }) => ({ ...attempt, ...details })),
     true,
   );
   const { plan: _, ...stored } = open ?? { plan: undefined };
-  const counts = open ?? executions.find(({ nodeCounts }) => nodeCounts !== undefined)?.nodeCounts;
+  const counts = open ?? previous.find(({ nodeCounts }) => nodeCounts !== undefined)?.nodeCounts;
   const plain = {
     ...newRun(job, runStamp, scheduledAtMs, cause, 0),
     ...details,

@@ -30,7 +30,7 @@ export function storeEndings(ledger: Ledger, name: JobName): number {
   // Reading the attempts of all jobs would delay each upgrade.
   if (job === undefined || (job.errorCount === 0 && job.lastError === null)) return 0;
   const { runs } = ledger;
-  for (const attempt of runs.executions(name).filter(lacksEnding)) runs.putAttempt(withEnding(runs, attempt));
+  for (const attempt of runs.attemptsOfJob(name).filter(lacksEnding)) runs.putAttempt(withEnding(runs, attempt));
   return job.attemptsKept;
 }
 

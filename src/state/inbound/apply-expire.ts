@@ -29,11 +29,11 @@ export function applyExpire(ledger: Ledger, { nowNs, reachedMs, outageEndMs }: E
   overlay
     .table('awaited')
     .visit('', (key, one) => deadlineOfKey(key) <= reachedMs && passed.push([key, one]) < limits.deadlinesPerCommand);
-  for (const [key, { job, dueMs, execution, isJoin }] of passed) {
+  for (const [key, { job, dueMs, attemptId, isJoin }] of passed) {
     overlay.table('awaited').delete(key);
     if (isJoin === true) expireCycles(ledger, ledger.currentName(job), dueMs, out);
-    else if (execution === undefined) expireDueTime(ledger, job, dueMs, nowNs, out);
-    else expireAttempt(ledger, ledger.runs.execution(job, stampOf(execution), nodeOf(execution)), nowNs, out);
+    else if (attemptId === undefined) expireDueTime(ledger, job, dueMs, nowNs, out);
+    else expireAttempt(ledger, ledger.runs.attempt(job, stampOf(attemptId), nodeOf(attemptId)), nowNs, out);
   }
   return DONE;
 }

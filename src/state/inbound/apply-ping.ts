@@ -106,7 +106,7 @@ export function beginElsewhere(
 ): AttemptRecord | undefined {
   const fate = enterRun(ledger, { origin: { type: origin }, run: { ...run, ignoresPauses: false } }, out);
   if (fate.type !== 'starts') return undefined;
-  const attempt = ledger.runs.execution(run.job, fate.runStamp, noNode);
+  const attempt = ledger.runs.attempt(run.job, fate.runStamp, noNode);
   assert(attempt !== undefined, 'the attempt of a heartbeat must not wait for capacity');
   return withEarlyOutput(ledger, attempt);
 }

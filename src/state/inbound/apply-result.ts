@@ -17,9 +17,9 @@ import { noNode } from './records.ts';
 export function applyLateResult(ledger: Ledger, command: LateResult, out: Change[]): CommandResult {
   const { stamp, node, report } = command;
   const record =
-    ledger.runs.execution(command.job, stamp, node) ??
-    ledger.runs.execution(ledger.currentName(command.job), stamp, node) ??
-    ledger.runs.execution(instanceName(command.job, node), stamp, node);
+    ledger.runs.attempt(command.job, stamp, node) ??
+    ledger.runs.attempt(ledger.currentName(command.job), stamp, node) ??
+    ledger.runs.attempt(instanceName(command.job, node), stamp, node);
   if (record === undefined) return refused('execution_not_found', 'this attempt is no longer stored');
   const isOpen = transitions[record.state.type].report !== 'ignore';
   if (isOpen) endElsewhere(ledger, record, { ...report, isByApplication: true }, command.nowNs, out);

@@ -27,7 +27,7 @@ export function awaitResult(ledger: Ledger, record: AttemptRecord, untilMs: Wall
   ledger.runs.putAttempt({ ...record, state });
   ledger.overlay
     .table('awaited')
-    .put(attemptKey(record, state.untilMs), { job, dueMs, execution: attemptIdOf(stamp, node) });
+    .put(attemptKey(record, state.untilMs), { job, dueMs, attemptId: attemptIdOf(stamp, node) });
 }
 
 export function dropDeadline({ overlay }: Ledger, record: AttemptRecord): void {

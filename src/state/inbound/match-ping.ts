@@ -67,7 +67,7 @@ const checksumOfReport = ({ outcome, output }: Report): number =>
   2 * (crc32c(output) >>> 1) + Number(outcome === 'success');
 
 export const attemptOf = (ledger: Ledger, job: JobRecord, { runStamp }: PingedRun): AttemptRecord | undefined =>
-  ledger.runs.execution(job.name, runStamp, noNode);
+  ledger.runs.attempt(job.name, runStamp, noNode);
 
 function situationOf(ledger: Ledger, job: JobRecord, ping: Ping): Situation {
   const { signal, rid } = ping;

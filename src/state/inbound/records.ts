@@ -61,7 +61,7 @@ export const awaited = record({
   job: text<JobName>(),
   dueMs: amount<WallMs>(),
   /** The attempt with this ID. */
-  execution: later(text<AttemptId>()),
+  attemptId: later(text<AttemptId>()),
   /** The wait of a job for its other parents. */
   isJoin: later(flag),
 });

@@ -397,7 +397,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   keepWorkOfDeleted(ledger, job);
   const areRunsKept = keepRunsForUndo(ledger, job);
   const kept = new Map<Stamp, number>();
-  const attempts = ledger.runs.executions(name);
+  const attempts = ledger.runs.attemptsOfJob(name);
   for (const runStamp of new Set(attempts.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
     const run = ledger.runs.get({ job: name, runStamp });
     if (run === undefined) continue;
@@ -507,7 +507,7 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, ledger.idOf(child.name));
-  const attempts = ledger.runs.executions(name);
+  const attempts = ledger.runs.attemptsOfJob(name);
   const running = attempts.filter(({ state }) => state.result === 'running');
   // A late success still decides when its surplus retry ends.
   const undecided = new Set(running.flatMap(({ isSurplus, runStamp }) => (isSurplus === true ? runStamp : [])));

@@ -16,8 +16,8 @@ export interface Signing {
 /** A request to an executor to run one attempt of a job on this node. */
 export interface AttemptRequest {
   /**
-   * Execution id in Dkron's format. It is also set as `CARILLON_EXECUTION_ID` in the environment, which is used to find
-   * descendants of the process.
+   * The ID of the attempt. It is also set as `CARILLON_EXECUTION_ID` in the environment, which is used to find
+   * descendants of the process. Keepers of other releases get it as JSON, so its name must stay.
    */
   readonly executionId: string;
   /** The same for all attempts of a run. Only a planned run has a `key`. Undefined if a processor plugin is called. */
@@ -125,7 +125,7 @@ export interface AttemptHandle {
 }
 
 /**
- * Runs one type of job, such as `shell` or `http`. Invalid configs don't throw; they result in a failed execution with
+ * Runs one type of job, such as `shell` or `http`. Invalid configs don't throw; they result in a failed attempt with
  * Dkron's error message.
  */
 export interface Executor {
@@ -136,14 +136,14 @@ export interface Executor {
    * Only for executors that start processes. Kills the remaining processes of an attempt that was started before the
    * node was restarted. `done` is called when all descendants are gone.
    */
-  killOrphan?(executionId: string, process: ProcessIdentity | null, done: () => void): void;
+  killOrphan?(attemptId: string, process: ProcessIdentity | null, done: () => void): void;
   /**
    * Only for executors whose attempts run outside of the node. Stops watching an attempt, but lets it continue.
    * `ended` is not called.
    */
-  release?(executionId: string): void;
+  release?(attemptId: string): void;
   /** Only for these executors, too. The result of the attempt is committed, so its traces can be removed. */
-  settled?(executionId: string): void;
+  settled?(attemptId: string): void;
   /** Kills running attempts and releases all resources. */
   close(done: () => void): void;
 }

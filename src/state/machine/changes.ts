@@ -206,7 +206,7 @@ export interface AttemptStart extends Static<typeof startFields> {
 
 /** The end of an attempt whose job was deleted while it was running. */
 export interface DroppedEnd {
-  readonly execution: AttemptRecord;
+  readonly attempt: AttemptRecord;
   readonly output: Uint8Array;
   /** How the run ended. Null if it still has other attempts. */
   readonly result: RunResult | null;

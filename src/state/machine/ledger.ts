@@ -87,7 +87,7 @@ function brokenJobInvariant(job: JobRecord): string | null {
 
 /** Recomputes the job's counters from the stored records. This repairs a quarantined job. */
 export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
-  const attempts = ledger.runs.executions(job.name);
+  const attempts = ledger.runs.attemptsOfJob(job.name);
   let notesKept = 0;
   const waiting = { queue: 0, replace: 0, job: 0, pool: 0, node: 0, connection: 0 };
   ledger.runs.visitAbsences(job.name, () => {

@@ -21,7 +21,7 @@ export type RunList = 'all' | 'open' | EndState | 'late' | RunNote['result'];
 /** An entry of such a list. */
 export interface RunEntry extends RunRef {
   /** Null in lists of runs. */
-  readonly execution: AttemptId | null;
+  readonly attemptId: AttemptId | null;
   /** The time by which the list is sorted, in ns. */
   readonly at: bigint;
   /** Increases with the time, also between different lists. */

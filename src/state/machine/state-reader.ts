@@ -306,7 +306,7 @@ export class StateReader extends StoredTables {
   }
 
   /** Nodes, messages and links only know the job of an instance. The ID of the attempt shows which instance it is. */
-  execution(job: JobName, id: AttemptId): AttemptRecord | undefined {
+  attempt(job: JobName, id: AttemptId): AttemptRecord | undefined {
     const [at, node] = [stampOf(id), nodeOf(id)];
     const own = findAttempt(this, job, at, node);
     if (own !== undefined || this.get('perNodeJobs', job) === undefined) return own;
@@ -320,8 +320,8 @@ export class StateReader extends StoredTables {
   }
 
   #withAttempts(run: Run): StoredRun {
-    const executions = attemptsOf(this, run).filter(({ wiped }) => !wiped);
-    return { ...run, result: isRunResult(run.result) ? run.result : null, executions };
+    const allAttempts = attemptsOf(this, run).filter(({ wiped }) => !wiped);
+    return { ...run, result: isRunResult(run.result) ? run.result : null, allAttempts };
   }
 
   /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
@@ -371,7 +371,7 @@ export class StateReader extends StoredTables {
   }
 
   /** Returns all stored attempts of a job, sorted by stamp and then by node. */
-  executions(job: JobName): readonly AttemptRecord[] {
+  attemptsOfJob(job: JobName): readonly AttemptRecord[] {
     const attempts: AttemptRecord[] = [];
     this.visitAttemptsOfJob(job, (record) => attempts.push(record) > 0);
     return attempts;
@@ -414,8 +414,8 @@ export class StateReader extends StoredTables {
 
   /** Returns running attempts, except for those that are hidden because the job's history was deleted. */
   openAttempts(job: JobName): readonly AttemptRecord[] {
-    const running = this.openRuns(job).flatMap(({ executions }) =>
-      executions.filter(({ state }) => state.result === 'running'),
+    const running = this.openRuns(job).flatMap(({ allAttempts }) =>
+      allAttempts.filter(({ state }) => state.result === 'running'),
     );
     return running.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }
@@ -491,7 +491,7 @@ export class StateReader extends StoredTables {
   recentLosses(query: RecentQuery): RecentPage<AttemptRecord> {
     if (query.job === null || this.#isPerNode(query.job))
       return this.#recentIn('lost', query, (entry) => this.attemptOf(entry));
-    const lost = this.executions(query.job).filter((attempt) => endStateOf(attempt) === 'lost');
+    const lost = this.attemptsOfJob(query.job).filter((attempt) => endStateOf(attempt) === 'lost');
     return cutNewestFirst(lost, query, ({ finishedAtNs }) => wallMsOf(finishedAtNs));
   }
 
@@ -499,7 +499,7 @@ export class StateReader extends StoredTables {
   recentLates(query: RecentQuery): RecentPage<AttemptRecord> {
     if (query.job === null || this.#isPerNode(query.job))
       return this.#recentIn('late', query, (entry) => this.attemptOf(entry));
-    const late = this.executions(query.job).filter(isLateAttempt);
+    const late = this.attemptsOfJob(query.job).filter(isLateAttempt);
     return cutNewestFirst(late, query, ({ stamp }) => wallMsOf(wallNs(stamp)));
   }
 
@@ -522,8 +522,8 @@ export class StateReader extends StoredTables {
   }
 
   /** Returns the attempt of an entry. Undefined if it was deleted in the meantime. */
-  attemptOf({ job, execution }: RunEntry): AttemptRecord | undefined {
-    return execution === null ? undefined : this.execution(job, execution);
+  attemptOf({ job, attemptId }: RunEntry): AttemptRecord | undefined {
+    return attemptId === null ? undefined : this.attempt(job, attemptId);
   }
 
   hasUnknownRules(): boolean {

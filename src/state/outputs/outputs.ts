@@ -32,10 +32,10 @@ export const getRetainedBytes = (processors: Processors, storedBytes: number): n
     : storedBytes;
 
 /** Returns the path to which the processor `files` writes the output of an attempt. */
-export function outputFile(settings: StringMap, executionId: string): string {
+export function outputFile(settings: StringMap, attemptId: string): string {
   const folder = (settings.log_dir ?? '') === '' ? '/var/log/dkron' : settings.log_dir;
   // The ID contains the name of a node, which may contain slashes. The file must still be written to this folder.
-  return `${folder}/${executionId.replaceAll(/[/\0]/g, '_')}.log`;
+  return `${folder}/${attemptId.replaceAll(/[/\0]/g, '_')}.log`;
 }
 
 /** The state doesn't know whether the upload has succeeded. */
@@ -45,11 +45,11 @@ export const uploadNote = 'The processor s3 uploads the whole output';
  * Says where a longer part of the output is than the state stores. Empty if the job has no processor that receives a
  * longer part.
  */
-export function describeLongerOutput(processors: Processors, executionId: string): string {
+export function describeLongerOutput(processors: Processors, attemptId: string): string {
   const { files, log, s3, syslog } = processors ?? {};
   if (s3 !== undefined) return uploadNote;
   const places = [
-    ...(files === undefined ? [] : [outputFile(files, executionId)]),
+    ...(files === undefined ? [] : [outputFile(files, attemptId)]),
     ...(log === undefined ? [] : ["the node's log"]),
     ...(syslog === undefined ? [] : ['syslog']),
   ];

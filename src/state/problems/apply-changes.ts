@@ -268,8 +268,8 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const { problems, runs } = ledger;
   const job = ledger.job(run.job);
   const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run) && !isBesideUndoneWork(ledger, run);
-  const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
-    runs.attemptsOfRun(run).some(({ stamp, node }) => execution === attemptIdOf(stamp, node));
+  const isOfRun = ({ attemptId }: { readonly attemptId: string }): boolean =>
+    runs.attemptsOfRun(run).some(({ stamp, node }) => attemptId === attemptIdOf(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
   // A success for an earlier time can leave the job failing. No recovery is sent then, so its problems stay open.
   const works = hasSucceeded && job?.failure == null;

@@ -127,14 +127,13 @@ export function endMissesOf(ledger: Ledger, job: JobName, nowMs: WallMs): void {
 
 export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void {
   const { runs } = ledger;
-  const { event, sinceMs, execution } = alarm;
+  const { event, sinceMs, attemptId } = alarm;
   const job = ledger.job(name);
   if (job === undefined) return;
   // The run may have ended since the leader has raised the alarm.
   const isOver =
     event === 'slow'
-      ? runs.execution(name, stampOf(execution as AttemptId), nodeOf(execution as AttemptId))?.state.result !==
-        'running'
+      ? runs.attempt(name, stampOf(attemptId as AttemptId), nodeOf(attemptId as AttemptId))?.state.result !== 'running'
       : job.disabled || (event === 'overdue' && (job.lastDone?.atMs ?? 0) > sinceMs);
   if (isOver) return;
   const ofJob = isInstanceName(name) ? noteAlarmOfInstance(ledger, name, alarm) : alarm;
@@ -143,7 +142,7 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
 
 /** If a job is overdue because it has another problem, the alarm belongs to that problem. */
 function addAlarm({ problems }: Ledger, name: JobName, alarm: JobAlarm): void {
-  const { event, sinceMs, raisedMs, limit, execution } = alarm;
+  const { event, sinceMs, raisedMs, limit, attemptId } = alarm;
   const own = problems.ofJob(name).filter(({ problem }) => kindOf(problem.cause) !== 'planned');
   // An alarm that is raised again stays in its problem.
   const explaining =
@@ -159,7 +158,7 @@ function addAlarm({ problems }: Ledger, name: JobName, alarm: JobAlarm): void {
   const order = problems.nextOrder();
   problems.report({ type: event, job: name, problem: problem.id, order, alarm });
   problems.affect(problem, occurrence, ({ recovery: _, ...before }, revision) => {
-    const others = before.alarms.filter((one) => one.alarm.event !== event || one.alarm.execution !== execution);
+    const others = before.alarms.filter((one) => one.alarm.event !== event || one.alarm.attemptId !== attemptId);
     const kept = others.length < ALARMS_PER_JOB ? others : others.filter(({ isOver }) => !isOver);
     return { ...before, alarms: [...kept, { alarm, revision, isOver: false, order }].slice(-ALARMS_PER_JOB) };
   });

@@ -85,7 +85,7 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
     run.result === 'succeeded' && !isTrialRun(run) && instance.failure === null && !isBesideUndoneWork(ledger, run);
   const isOver = (alarm: JobAlarm): boolean =>
     alarm.event === 'slow'
-      ? attempts.some((one) => alarm.execution === attemptIdOf(one.stamp, node))
+      ? attempts.some((one) => alarm.attemptId === attemptIdOf(one.stamp, node))
       : hasWorked && endsAlarm(instance, alarm, run, nowMs);
   const alarms = counted.alarms.filter((alarm) => !isOver(alarm));
   const { sharesProblem: _shared, ...recovered } = counted;
@@ -194,7 +194,7 @@ export function noteAlarmOfInstance(ledger: Ledger, instance: JobName, alarm: Jo
   const [name, node] = [jobOfInstance(instance), nodeOfInstance(instance)];
   const row = nodeRows.row(name, node);
   if (row === undefined) return null;
-  const others = row.alarms.filter(({ event, execution }) => event !== alarm.event || execution !== alarm.execution);
+  const others = row.alarms.filter(({ event, attemptId }) => event !== alarm.event || attemptId !== alarm.attemptId);
   const isNewNode = row.alarms.every(({ event }) => (event === 'slow') !== (alarm.event === 'slow'));
   nodeRows.put(name, { ...row, alarms: [...others, alarm].slice(-ALARMS_PER_ROW), counts: isFailing(row) });
   reviewRows(ledger, name, alarm.raisedMs);

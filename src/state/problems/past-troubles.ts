@@ -70,7 +70,7 @@ function failuresOf({ runs, nodeRows }: TroubleLedgers, job: JobRecord, isLastOn
   if (ended.length === 0) {
     const atMs = job.lastError === null ? job.effectiveFromMs : wallMsOfInstant(job.lastError);
     const state = job.status === 'partially_failed' ? job.status : 'failed';
-    const run = { state, runStamp: stamp(0n), dueMs: atMs, atMs, count: 1, execution: '' } as const;
+    const run = { state, runStamp: stamp(0n), dueMs: atMs, atMs, count: 1, attemptId: '' } as const;
     return [
       {
         cause: nodeRows.totals(job.name)?.filed?.cause ?? causeOf('unknown_error'),

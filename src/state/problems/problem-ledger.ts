@@ -371,7 +371,7 @@ export class ProblemLedger {
       const { cause: _cause, others: _others, ...kept } = latest ?? {};
       const forgotten = latest && {
         ...(kept as RunEvidence),
-        run: { ...latest.run, execution: '' },
+        run: { ...latest.run, attemptId: '' },
         error: '',
         line: '',
         context: [],

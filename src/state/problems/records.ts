@@ -108,7 +108,7 @@ export const affectedRun = record({
   atMs: amount<WallMs>(),
   count: amount(),
   /** The ID of the attempt that explains the trouble. Empty if there is none. */
-  execution: text(),
+  attemptId: text(),
 });
 export type AffectedRun = Static<typeof affectedRun>;
 
@@ -187,7 +187,7 @@ export const jobCondition = record({
   sinceMs: amount<WallMs>(),
   explanation: text(),
   node: text<NodeName>(),
-  execution: text(),
+  attemptId: text(),
   /** The owner of the job, which may have been deleted. */
   owner: text(),
   /** Set if a late run waits for a node that is offline. */
@@ -207,7 +207,7 @@ export const jobAlarm = record({
   /** Why the job hasn't succeeded. Empty if that isn't known. */
   explanation: text(),
   /** The ID of the slow attempt. */
-  execution: text(),
+  attemptId: text(),
   /** Set if the job has no `slow_after`, but its run seems to hang. */
   isUnasked: later(constant(true)),
   /** The latest due time whose work has missed the deadline. */

@@ -74,8 +74,8 @@ export function troubleOfFailure(
   job = run.job,
 ): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
-  const executions = runs.attemptsOfRun(run);
-  const attempts = lastAttempts(executions);
+  const allAttempts = runs.attemptsOfRun(run);
+  const attempts = lastAttempts(allAttempts);
   const unsuccessful = attempts.filter((one) => !hasSucceeded(one) && one.state.result !== 'running');
   const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(job, one).cause;
   const own = unsuccessful.filter(({ stop }) => stop === null);
@@ -87,7 +87,7 @@ export function troubleOfFailure(
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
-  const sinceMs = executions[0] === undefined ? atMs : wallMsOf(executions[0].startedAtNs);
+  const sinceMs = allAttempts[0] === undefined ? atMs : wallMsOf(allAttempts[0].startedAtNs);
   const failure = last && readFailure(last);
   const ending = failure ?? unknownEnding;
   const { code, value, error, line, context } = ending;
@@ -98,9 +98,9 @@ export function troubleOfFailure(
       : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
   const named = others.slice(0, NAMED_NODES).map((one) => ({ node: one.node, cause: causeOfAttempt(one) }));
-  const execution = last === undefined ? '' : attemptIdOf(last.stamp, node);
+  const attemptId = last === undefined ? '' : attemptIdOf(last.stamp, node);
   const evidence: RunEvidence = {
-    run: { state, runStamp, dueMs, atMs, count: 1, execution },
+    run: { state, runStamp, dueMs, atMs, count: 1, attemptId },
     node,
     attempt,
     startedMs: last === undefined ? atMs : wallMsOf(last.startedAtNs),
@@ -131,7 +131,7 @@ export function withClosing(trouble: Trouble, { closing }: Run): Trouble {
 }
 
 export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: RunNote): Trouble {
-  const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, execution: '' } as const;
+  const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, attemptId: '' } as const;
   const evidence = { ...noEvidence, run, startedMs: fromMs, reason };
   return { cause: causeOfMiss(job, reason), evidence, sinceMs: fromMs };
 }
@@ -176,7 +176,7 @@ export function findLateStart(runs: RunLedger, run: Run): AttemptRecord | undefi
 export function troubleOfLateStart(job: JobRecord, run: Run, first: AttemptRecord): Trouble {
   const { runStamp, waitedFor = 'node' } = run;
   const dueMs = releasedMsOf(run);
-  const [atMs, execution] = [wallMsOf(first.startedAtNs), attemptIdOf(first.stamp, first.node)];
+  const [atMs, attemptId] = [wallMsOf(first.startedAtNs), attemptIdOf(first.stamp, first.node)];
   const causes = {
     launch: causeOf('no_server'),
     pool: causeOf('full_pool', { pool: job.pool ?? '' }),
@@ -187,7 +187,7 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: AttemptRecor
   };
   const isOwn = waitedFor === 'queue' || waitedFor === 'replace' || waitedFor === 'job';
   const cause = isOwn ? causeOf('earlier_runs', { job: job.name }) : causes[waitedFor];
-  const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, execution };
+  const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, attemptId };
   return {
     cause,
     evidence: { ...noEvidence, run: late, node: first.node, attempt: 1, startedMs: atMs, cause },

@@ -83,7 +83,7 @@ export function showRemainingFailure(ledger: Ledger, name: JobName, nowMs: WallM
   const row = failing.find(({ lastFailure }) => lastFailure !== null && groupOf(lastFailure.cause) === groupOf(cause));
   if (row?.lastFailure == null) return;
   const owner = ledger.job(name)?.perNode === true ? instanceName(name, row.node) : name;
-  const attempt = runs.execution(owner, row.lastFailure.stamp, row.node);
+  const attempt = runs.attempt(owner, row.lastFailure.stamp, row.node);
   const run = attempt && runs.get(attempt);
   if (run === undefined) return;
   const latest = { ...affected.latest, ...troubleOnNodes(ledger, name, run).evidence };

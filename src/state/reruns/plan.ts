@@ -600,7 +600,7 @@ class PlanDraft {
 
 /** Returns the latest work that has started on any node. It answers `findLaterWork` for all runs of a job together. */
 function findLatestStart({ state, nowMs }: PlanSources, job: JobName): WorkRef {
-  const started = state.runs(job).flatMap((run) => (run.executions.length > 0 ? (purposeOf(run) ?? []) : []));
+  const started = state.runs(job).flatMap((run) => (run.allAttempts.length > 0 ? (purposeOf(run) ?? []) : []));
   const past: readonly WorkRef[] = started.filter(({ forMs }) => forMs <= nowMs + scheduleLimits.clockAheadMs);
   return past.reduce((latest, work) => (isEarlierWork(latest, work) ? work : latest), { forMs: wallMs(0), id: '' });
 }

@@ -1,5 +1,5 @@
 export const runLimits = {
-  /** Default number of stored executions per job, as in Dkron. */
+  /** Default number of stored attempts per job, as in Dkron. */
   attemptsPerJob: 100,
   /** Maximum number of missed and skipped runs stored per job. The oldest are deleted first. */
   notesPerJob: 100,

@@ -277,7 +277,7 @@ export const storedAttempt = record({
   stamp: long<Stamp>(),
   node: text<NodeName>(),
   epoch: amount<Epoch>(),
-  /** Stamp of the run that this execution belongs to. Dkron calls this `group`. */
+  /** Stamp of the run that this attempt belongs to. Dkron calls this `group`. */
   runStamp: long<Stamp>(),
   attempt: amount(),
   scheduledAtMs: amount<WallMs>(),
@@ -298,7 +298,7 @@ export const storedAttempt = record({
   /** Why the attempt was stopped, or null if it wasn't. Stopped attempts aren't retried. */
   stop: later(stopReason, null),
   /**
-   * Whether the job's history was deleted during the execution. The execution is then hidden until it finishes, as in
+   * Whether the job's history was deleted during the attempt. The attempt is then hidden until it finishes, as in
    * Dkron.
    */
   wiped: later(flag, false, false),

@@ -6,7 +6,7 @@ import type { AttemptRecord, Run, RunInput, RunResult, StartedBy } from './recor
 export interface StoredRun extends Run {
   readonly result: RunResult | null;
   /** In the order in which they began. Without those that are hidden, because the job's history was deleted. */
-  readonly executions: readonly AttemptRecord[];
+  readonly allAttempts: readonly AttemptRecord[];
 }
 
 /** The ID of a run in texts and URLs. */

@@ -84,7 +84,7 @@ function activity({ durationMs, nodes }: JobDemand, afterMs: number, [minute, ti
 
 /** The average number of attempts in each minute. */
 export interface ExpectedLoad {
-  readonly executions: Float64Array;
+  readonly attempts: Float64Array;
   /** The active attempts by the place of their jobs. */
   readonly places: ReadonlyMap<string, Float64Array>;
   /** `waiting`: the attempts that are due, but exceed the size of the pool. */
@@ -121,7 +121,7 @@ export class PlannedLoad {
   /** Work that exceeds the size of its pool is done in the following minutes. Pools without a size have no limit. */
   expected(sizes: ReadonlyMap<string, number | null> = new Map()): ExpectedLoad {
     const series = (): Float64Array => new Float64Array(this.#minutes);
-    const [executions, places] = [series(), new Map<string, Float64Array>()];
+    const [attempts, places] = [series(), new Map<string, Float64Array>()];
     const pools = new Map<string, { readonly active: Float64Array; readonly waiting: Float64Array }>();
     for (const [pool, demand] of this.#demand) {
       const size = sizes.get(pool) ?? Number.POSITIVE_INFINITY;
@@ -146,11 +146,11 @@ export class PlannedLoad {
         }
         active[minute] = wanted * share;
         waiting[minute] = Math.max(0, due - size);
-        executions[minute] = (executions[minute] ?? 0) + wanted * share;
+        attempts[minute] = (attempts[minute] ?? 0) + wanted * share;
       }
       if (pool !== '') pools.set(pool, { active, waiting });
     }
-    return { executions, places, pools };
+    return { attempts, places, pools };
   }
 }
 
@@ -159,13 +159,13 @@ export class PlannedLoad {
  * distributed evenly. `nodesOf` returns the numbers of the nodes that match a place.
  */
 export function busyNodes(
-  { executions, places }: ExpectedLoad,
+  { attempts, places }: ExpectedLoad,
   nodesOf: (place: string) => readonly number[],
 ): { readonly matching: number; readonly busy: Float64Array } {
   const demands = [...places].map(([place, active]) => ({ nodes: nodesOf(place), active }));
   // Jobs with few nodes get theirs first, because the other jobs can run elsewhere.
   demands.sort((a, b) => a.nodes.length - b.nodes.length);
-  const busy = new Float64Array(executions.length);
+  const busy = new Float64Array(attempts.length);
   const matching = new Set(demands.flatMap(({ nodes }) => nodes));
   const used = new Float64Array(Math.max(-1, ...matching) + 1);
   for (let minute = 0; minute < busy.length; minute += 1) {

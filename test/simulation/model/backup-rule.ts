@@ -23,7 +23,7 @@ export function checkBackup(original: StateReader, atMs: number): readonly Contr
     const demand = (isMet: boolean, rule: string, details: string): void => {
       if (!isMet) found.push({ rule, details: `${name}: ${details}` });
     };
-    const [before, after] = [original.executions(name), copy.reader.executions(name)];
+    const [before, after] = [original.attemptsOfJob(name), copy.reader.attemptsOfJob(name)];
     const [had, has] = [before.map(describe), after.map(describe)];
     const lists = `${had.join(', ')} became ${has.join(', ')}`;
     const latestRun = before.toSorted((a, b) => Number(a.runStamp - b.runStamp)).at(-1)?.runStamp;

@@ -133,7 +133,7 @@ export class CalmActs {
   }
 
   #recordOf(job: string, id: string): AttemptRecord | undefined {
-    const records = this.#under.read()?.executions(jobName(job));
+    const records = this.#under.read()?.attemptsOfJob(jobName(job));
     return records?.find(({ stamp, node }) => `${stamp}-${node}` === id);
   }
 

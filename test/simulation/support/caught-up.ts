@@ -67,7 +67,9 @@ export class CaughtUp {
     // The clock was set back since then, so runs that are due now may already have been launched.
     if (reader === null || job === undefined || job.effectiveFromMs > fromMs) return;
     const launched = new Set<number>(
-      reader.executions(job.name).flatMap(({ cause, scheduledAtMs }) => (cause === 'schedule' ? [scheduledAtMs] : [])),
+      reader
+        .attemptsOfJob(job.name)
+        .flatMap(({ cause, scheduledAtMs }) => (cause === 'schedule' ? [scheduledAtMs] : [])),
     );
     const dueMs = this.#dueTimes.of(job, untilMs).filter((atMs) => fromMs < atMs && atMs <= untilMs);
     for (const [index, atMs] of dueMs.entries()) {

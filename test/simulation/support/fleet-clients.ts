@@ -53,7 +53,7 @@ export class FleetClients {
     const refused = [...this.#refused].filter((name) => reader.job(name) !== undefined);
     expect(refused, 'P5: refused jobs that exist').toEqual([]);
     const wrong = [...this.#runs].flatMap(([name, allowed]) => {
-      const runs = new Set(reader.executions(jobName(name)).map(({ runStamp }) => runStamp)).size;
+      const runs = new Set(reader.attemptsOfJob(jobName(name)).map(({ runStamp }) => runStamp)).size;
       return allowed.includes(runs) ? [] : [`${name} ran ${runs} times, not ${allowed.join(' or ')}`];
     });
     expect(wrong, 'P5: manual runs').toEqual([]);

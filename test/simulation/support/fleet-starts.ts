@@ -62,7 +62,7 @@ export class FleetStarts {
   /** P2, P4: an attempt is only started once, and not after the servers have recorded its end. */
   #checkOpen({ node }: OneNode, executionId: string, jobName: string): void {
     if (this.startsOf(executionId) > 1) this.wrong.push(`P2: ${executionId} of ${jobName} began again on ${node.name}`);
-    const records = this.#nodes.map((other) => other.read()?.execution(jobName as JobName, executionId as AttemptId));
+    const records = this.#nodes.map((other) => other.read()?.attempt(jobName as JobName, executionId as AttemptId));
     const ended = records.find((record) => record !== undefined && record.state.result !== 'running');
     if (ended !== undefined)
       this.wrong.push(

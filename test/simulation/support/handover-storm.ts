@@ -59,7 +59,7 @@ export class HandoverScene {
     return this.fleet
       .awaitLeader()
       .read()
-      ?.execution(jobName(job), id as AttemptId)?.state.result;
+      ?.attempt(jobName(job), id as AttemptId)?.state.result;
   }
 
   /** Returns the body of the leader's response. */

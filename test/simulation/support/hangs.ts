@@ -155,11 +155,11 @@ export class Hangs {
 
   #attempts(): AttemptRecord[] {
     const reader = this.#under.read();
-    return exclusiveJobs.flatMap((name) => [...(reader?.executions(name) ?? [])]);
+    return exclusiveJobs.flatMap((name) => [...(reader?.attemptsOfJob(name) ?? [])]);
   }
 
   #again({ job, stamp, node }: AttemptRecord): AttemptRecord[] {
-    const record = this.#under.read()?.execution(job, attemptIdOf(stamp, node));
+    const record = this.#under.read()?.attempt(job, attemptIdOf(stamp, node));
     return record === undefined ? [] : [record];
   }
 

@@ -38,7 +38,7 @@ export function checkJobs(reader: StateReader, options: CheckOptions): void {
 
 export const historyOf = (reader: StateReader, job: JobRecord): JobHistory => ({
   job,
-  executions: reader.executions(job.name),
+  executions: reader.attemptsOfJob(job.name),
   notes: reader.notes(job.name),
   work: workOf(reader, job.name),
 });

@@ -103,7 +103,7 @@ class PausedCluster {
     assert(missed === undefined, `${job} has a missed run during the pause`);
     const paused = notes.filter(({ reason }) => isPause(reason));
     assert(paused.length <= 1, `${job} has ${paused.length} records of the pause`);
-    const attempts = reader.executions(jobName(job));
+    const attempts = reader.attemptsOfJob(jobName(job));
     const due = this.dueIn(job, fromMs, untilMs);
     const launched = due.filter((atMs) =>
       attempts.some(({ cause, scheduledAtMs }) => cause === 'schedule' && scheduledAtMs === atMs),

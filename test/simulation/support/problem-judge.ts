@@ -154,7 +154,7 @@ class ProblemJudge {
       this.#propose({ ...none, nodes: [{ node, tags: this.#downNodes.has(node) ? null : { node } }] });
     } else if (job !== undefined && cause !== undefined && this.#reader.job(job)?.disabled === false) {
       const isOver = this.#random.below(2) === 0;
-      const unset = { explanation: '', node: nodeName(''), execution: '', owner: '' };
+      const unset = { explanation: '', node: nodeName(''), attemptId: '', owner: '' };
       const condition = { ...unset, state: 'never_runs', sinceMs: this.#nowMs } as const;
       this.#propose({ ...none, jobs: [{ job, found: isOver ? null : { cause, condition } }] });
     }
@@ -294,7 +294,7 @@ class ProblemJudge {
       raisedMs: this.#nowMs,
       limit: '1h',
       explanation: '',
-      execution: '',
+      attemptId: '',
     } as const;
     this.#propose({ type: 'raiseAlarms', alarms: [{ job, alarm }] });
     // A slow run of the job is a problem of its own.

@@ -199,7 +199,7 @@ class RandomCommands {
   }
 
   #stop(job: JobName): readonly Command[] {
-    const record = this.#any(this.#replica.reader.executions(job).slice(-3));
+    const record = this.#any(this.#replica.reader.attemptsOfJob(job).slice(-3));
     if (record === undefined) return [];
     const stop = { type: 'stop', nowNs: wallNsOf(this.#nowMs), job, stamp: record.stamp, node: record.node } as const;
     // The process may have succeeded while the request was on its way.

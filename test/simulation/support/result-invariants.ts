@@ -33,7 +33,7 @@ export function checkResults(reader: StateReader, { name, openRuns }: JobRecord,
   if (openRuns > 0) return;
   const ranges = readOutcomes(reader, name).ranges.toReversed();
   const runs = new Map<WallMs, Map<bigint, AttemptRecord[]>>();
-  for (const attempt of reader.executions(name).filter(({ wiped }) => !wiped)) {
+  for (const attempt of reader.attemptsOfJob(name).filter(({ wiped }) => !wiped)) {
     const { scheduledAtMs, runStamp } = attempt;
     const ofTime = runs.get(scheduledAtMs) ?? new Map<bigint, AttemptRecord[]>();
     runs.set(scheduledAtMs, ofTime.set(runStamp, [...(ofTime.get(runStamp) ?? []), attempt]));

@@ -44,7 +44,7 @@ export class RetentionWatch {
   check(reader: StateReader, machine: SimulatedMachine): void {
     for (const { name } of forgetful) {
       const job = reader.job(name);
-      if (job !== undefined) this.checkJob(job, reader.executions(job.name), machine);
+      if (job !== undefined) this.checkJob(job, reader.attemptsOfJob(job.name), machine);
     }
   }
 
@@ -85,7 +85,7 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     const started = begun.filter(({ jobName }) => jobName === name).length;
     const ended = (job?.successCount ?? 0) + (job?.errorCount ?? 0);
     expect(ended, `${name}: ends counted`).toBeGreaterThanOrEqual(started);
-    const records = reader.executions(jobName(name));
+    const records = reader.attemptsOfJob(jobName(name));
     const limit = job?.retention?.count ?? promised.attemptsPerJob;
     const failures = records.filter(({ state }) => state.result !== 'success').length;
     const extra = job?.retention === null ? Math.min(failures, keptFailures) : 0;

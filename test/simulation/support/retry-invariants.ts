@@ -20,7 +20,7 @@ export function checkPauses(
 ): void {
   for (const { name, retries } of lasting) {
     const job = retries === 0 ? undefined : reader.job(name);
-    if (job !== undefined) checkJob(job, reader.executions(job.name), machine, leapsAtMs, tally);
+    if (job !== undefined) checkJob(job, reader.attemptsOfJob(job.name), machine, leapsAtMs, tally);
   }
 }
 

@@ -90,8 +90,8 @@ export function stormOfRollouts(seed: number): Entries {
   simulation.runFor(55_000);
   const reader = fleet.awaitLeader(30_000).read();
   assert(reader !== null, 'the state of the leader must be readable');
-  judge(reader.executions(jobName('healthy')), atOnce, false);
-  judge(reader.executions(jobName('broken')), atOnce, true);
+  judge(reader.attemptsOfJob(jobName('healthy')), atOnce, false);
+  judge(reader.attemptsOfJob(jobName('broken')), atOnce, true);
   judgeRuns(entries);
   return entries;
 }

@@ -111,7 +111,7 @@ class RunJudge {
   #lateResults(command: Command): readonly LateResult[] {
     return (command.type === 'finish' ? command.items : []).flatMap(({ job, stamp, node, outcome }) => {
       const id = attemptIdOf(stamp, node);
-      const record = this.#reader.execution(job, id) ?? this.#reader.execution(currentName(this.#reader, job), id);
+      const record = this.#reader.attempt(job, id) ?? this.#reader.attempt(currentName(this.#reader, job), id);
       const isLate = record?.state.type === 'lost' && outcome !== 'lost';
       return isLate ? [{ runStamp: record.runStamp, id, outcome }] : [];
     });

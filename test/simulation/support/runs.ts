@@ -155,7 +155,7 @@ export class Runs {
     if (reader === null) return;
     const isOwn = ({ runStamp }: Pick<AttemptRecord, 'runStamp'>): boolean => String(runStamp) === launch;
     for (const name of runByHand) {
-      const own = reader.executions(jobName(name)).filter(isOwn);
+      const own = reader.attemptsOfJob(jobName(name)).filter(isOwn);
       assert(
         own.every(({ cause }) => cause === 'manual'),
         `the response to a manual run of ${name} contains the launch ${launch}, which is not manual`,

@@ -96,7 +96,7 @@ export function stoppedAndRunning(reader: StateReader, running: readonly string[
  */
 export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): void {
   for (const { name, retries, onLost } of lasting) {
-    const attempts = reader.executions(name);
+    const attempts = reader.attemptsOfJob(name);
     // There was no node for these runs for a long time.
     const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
     for (const { runStamp, attempt, state, finishedAtNs, stop, scheduledAtMs } of attempts) {
@@ -141,17 +141,17 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
     expect(job.attemptsRunning, `running executions of ${job.name}`).toBe(0);
     const parent = job.parentJob === '' ? undefined : reader.job(job.parentJob);
     if (parent === undefined || job.after !== null) return;
-    const records = reader.executions(job.name);
+    const records = reader.attemptsOfJob(job.name);
     const skipped = reader.notes(job.name).reduce((sum, note) => sum + (isBlocked(note.reason) ? 0 : note.count), 0);
     const launches = new Set(records.map((attempt) => attempt.runStamp)).size;
-    const stopped = reader.executions(parent.name).filter(isSuccessStopped).length;
+    const stopped = reader.attemptsOfJob(parent.name).filter(isSuccessStopped).length;
     expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount - stopped);
   });
 }
 
 /** All outputs were handled by the processors of their job, even if actors have crashed in the meantime. */
 export function checkProcessed(reader: StateReader, tally: Tally): void {
-  for (const record of reader.executions(jobName('loud'))) {
+  for (const record of reader.attemptsOfJob(jobName('loud'))) {
     if (firstResultOf(record) !== 'success') continue;
     const output = Buffer.from(reader.output(record)).toString();
     expect(output, `output of ${record.stamp} of loud`).toBe('HI');
@@ -180,7 +180,7 @@ export function checkInterrupted(
 ): void {
   const names = new Set(begun.filter(({ executionId }) => interrupted.has(executionId)).map(({ jobName }) => jobName));
   for (const name of names) {
-    for (const { stamp, node, state } of reader.executions(jobName(name))) {
+    for (const { stamp, node, state } of reader.attemptsOfJob(jobName(name))) {
       if (!interrupted.has(`${stamp}-${node}`)) continue;
       expect(firstResultOf({ state }), `P4: ${stamp}-${node} of ${name} ended`).not.toBe('running');
       tally.count('P4: end recorded of an execution that a crash had interrupted');
@@ -191,7 +191,7 @@ export function checkInterrupted(
 /** P2: each process that was ever started has a record. Jobs that may have been deleted can't be checked. */
 function checkNoneForgotten(reader: StateReader, begun: readonly Begun[]): void {
   for (const { name } of lasting) {
-    const known = new Set(reader.executions(name).map(({ stamp, node }) => `${stamp}-${node}`));
+    const known = new Set(reader.attemptsOfJob(name).map(({ stamp, node }) => `${stamp}-${node}`));
     const forgotten = begun.filter(({ jobName, executionId }) => jobName === name && !known.has(executionId));
     expect(forgotten, `processes of ${name} without a record`).toEqual([]);
   }

@@ -67,7 +67,7 @@ export class Starts {
     if (maxExecutions > 0 && atOnce > maxExecutions)
       this.wrong.push(`P3: ${executionId} of ${job} began, but ${atOnce} executions run on the node`);
     const reader = this.#under.read();
-    const known = reader?.execution(job, executionId as AttemptId);
+    const known = reader?.attempt(job, executionId as AttemptId);
     const earlyMs = scheduledAtMs - this.#dueUntilMs(attempt, known?.cause, scheduledAtMs);
     if (earlyMs > 0) this.wrong.push(`P1: ${executionId} of ${job} began ${earlyMs} ms early`);
     if (this.isCalm && attempt === 1) this.#checkPunctual(executionId, reader?.job(job), scheduledAtMs);
@@ -116,7 +116,7 @@ export class Starts {
     const most = reader.job(job)?.maxExecutions ?? null;
     if (most === null) return;
     const givenUp = reader
-      .executions(job)
+      .attemptsOfJob(job)
       .filter(
         (record) => firstResultOf(record) === 'lost' && lostLease.test(new TextDecoder().decode(reader.output(record))),
       )

@@ -58,11 +58,11 @@ export class Stops {
     const reader = this.#under.read();
     if (reader === null) return undefined;
     const running = lasting.flatMap(({ name }) =>
-      reader.executions(name).filter(({ state }) => state.result === 'running'),
+      reader.attemptsOfJob(name).filter(({ state }) => state.result === 'running'),
     );
     if (running.length > 0 && this.#random.below(3) > 0) return running[this.#random.below(running.length)];
     const job = lasting[this.#random.below(lasting.length)];
-    return job === undefined ? undefined : reader.executions(job.name).at(-1);
+    return job === undefined ? undefined : reader.attemptsOfJob(job.name).at(-1);
   }
 
   /**
@@ -125,7 +125,7 @@ export class Stops {
 
   #checkEnded(attempt: AttemptRecord): void {
     const { job, stamp, node } = attempt;
-    const outcome = this.#under.read()?.execution(job, attemptIdOf(stamp, node))?.state.result;
+    const outcome = this.#under.read()?.attempt(job, attemptIdOf(stamp, node))?.state.result;
     assert(outcome !== 'running', 'the response must wait for the end of the stopped execution');
   }
 }

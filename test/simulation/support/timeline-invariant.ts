@@ -48,7 +48,7 @@ export function checkTimeline(reader: StateReader): number {
   const listed = lists.flatMap((list) =>
     reader
       .latestEntries(list, { limit: Number.POSITIVE_INFINITY })
-      .map((entry) => describe(list, entry.at, entry, entry.execution)),
+      .map((entry) => describe(list, entry.at, entry, entry.attemptId)),
   );
   if (listed.sort().join() !== implied.sort().join()) expect(listed, 'the entries of the timeline').toEqual(implied);
   return listed.length;

@@ -39,7 +39,7 @@ export class InboundWorld extends ApiHarness {
   /** The state and output of each attempt, oldest first. */
   get results(): readonly string[] {
     const { state } = this;
-    return state.executions('a').map((one) => `${one.state.result}: ${Buffer.from(state.reader.output(one))}`);
+    return state.attemptsOfJob('a').map((one) => `${one.state.result}: ${Buffer.from(state.reader.output(one))}`);
   }
 
   /** Lets time pass, and ends what is overdue, as the scheduler does. */

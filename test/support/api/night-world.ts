@@ -158,7 +158,7 @@ export class NightWorld {
     const own = { [job]: date + this.mark };
     const end = (): void => {
       this.#ends.delete(stamp);
-      const current = state.reader.execution(jobName(job), attemptIdOf(stamp, node)) ?? attempt;
+      const current = state.reader.attempt(jobName(job), attemptIdOf(stamp, node)) ?? attempt;
       state.finish(current, fails || current.stop !== null ? 'failed' : 'success', '', own);
     };
     this.#ends.set(stamp, { atMs: state.nowMs + minutes * MINUTE_MS, end });

@@ -285,7 +285,7 @@ export class JobScript {
   finishAgain(name: string, outcome: Outcome, node: string | undefined): void {
     const isMeant = (one: AttemptRecord): boolean =>
       one.job === name && one.state.result !== 'running' && (node === undefined || one.node === node);
-    const record = this.harness.executions(name).findLast(isMeant) ?? this.#ended.findLast(isMeant);
+    const record = this.harness.attemptsOfJob(name).findLast(isMeant) ?? this.#ended.findLast(isMeant);
     if (record === undefined) throw new Error(`no execution of ${name} has ended`);
     this.#end(record, outcome);
   }
@@ -308,7 +308,7 @@ export class JobScript {
   }
 
   stop(name: string, node: string | undefined): void {
-    const record = this.harness.executions(name).findLast((one) => node === undefined || one.node === node);
+    const record = this.harness.attemptsOfJob(name).findLast((one) => node === undefined || one.node === node);
     if (record === undefined) throw new Error(`${name} has not run`);
     this.apply({ type: 'stop', nowNs: this.nowNs, job: record.job, stamp: record.stamp, node: record.node });
   }
@@ -316,7 +316,7 @@ export class JobScript {
   stopRun(name: string): void {
     const unfinished = [...this.harness.running(name), ...this.waiting()].filter(({ job }) => job === name);
     const groups = unfinished.map(({ runStamp }) => runStamp).sort((a, b) => (a < b ? -1 : 1));
-    const runStamp = groups.at(-1) ?? this.harness.executions(name).at(-1)?.runStamp;
+    const runStamp = groups.at(-1) ?? this.harness.attemptsOfJob(name).at(-1)?.runStamp;
     if (runStamp === undefined) throw new Error(`${name} has not run`);
     this.apply({ type: 'stopRun', nowNs: this.nowNs, job: jobName(name), runStamp });
   }
@@ -387,7 +387,7 @@ export class JobScript {
   }
 
   showAttempts(name: string): void {
-    const lines = this.harness.executions(name).map((record) => {
+    const lines = this.harness.attemptsOfJob(name).map((record) => {
       const late = record.state.type === 'corrected' ? `, late: ${record.state.result}` : '';
       const stop = record.stop === null ? '' : `, stop: ${record.stop}`;
       return `${idText(record)} of ${stampText(record.runStamp)}: attempt ${record.attempt}, epoch ${record.epoch}, ${record.cause}, ${firstResultOf(record)}${late}${stop}`;
@@ -396,7 +396,7 @@ export class JobScript {
   }
 
   runFailed(name: string, targets: readonly Target[]): void {
-    const attempts = this.harness.executions(name);
+    const attempts = this.harness.attemptsOfJob(name);
     const first = attempts.at(-1)?.runStamp;
     if (first === undefined) throw new Error(`${name} has not run`);
     const ended = attempts.filter(({ runStamp, state }) => runStamp === first && state.result === 'success');

@@ -132,7 +132,7 @@ export class AbsentFleet {
       .flatMap((change) => (change.type === 'attemptOpened' ? change.start : []));
     endAttempts(
       state,
-      starts.flatMap(({ job, id }) => state.reader.execution(job, id) ?? []),
+      starts.flatMap(({ job, id }) => state.reader.attempt(job, id) ?? []),
       () => null,
     );
   }

@@ -10,7 +10,7 @@ export const createDispatcherCore = (): DispatcherCore =>
     get: () => undefined,
     scan: () => undefined,
     single: () => undefined,
-    execution: () => undefined,
+    attempt: () => undefined,
     attemptsByRun: () => [],
   });
 

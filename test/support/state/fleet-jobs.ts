@@ -67,7 +67,7 @@ export function runInstances(
   const started = state.changes
     .slice(first)
     .flatMap((change) =>
-      change.type === 'attemptOpened' ? (state.reader.execution(change.start.job, change.start.id) ?? []) : [],
+      change.type === 'attemptOpened' ? (state.reader.attempt(change.start.job, change.start.id) ?? []) : [],
     );
   endAttempts(state, started, errorOn);
 }

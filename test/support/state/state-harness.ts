@@ -251,12 +251,12 @@ export class StateHarness {
     return job;
   }
 
-  executions(name: string): readonly AttemptRecord[] {
-    return this.reader.executions(jobName(name));
+  attemptsOfJob(name: string): readonly AttemptRecord[] {
+    return this.reader.attemptsOfJob(jobName(name));
   }
 
   running(name: string): AttemptRecord[] {
-    return this.executions(name).filter((record) => record.state.result === 'running');
+    return this.attemptsOfJob(name).filter((record) => record.state.result === 'running');
   }
 
   changesOf<Type extends Change['type']>(type: Type): Extract<Change, { type: Type }>[] {

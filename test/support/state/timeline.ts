@@ -17,7 +17,7 @@ export function readTimeline(reader: StateReader): {
   const stored = runLists.flatMap((list) =>
     reader
       .latestEntries(list, { limit: Number.POSITIVE_INFINITY })
-      .map((entry) => lineOf(list, entry.at, entry, entry.execution)),
+      .map((entry) => lineOf(list, entry.at, entry, entry.attemptId)),
   );
   const expected: string[] = [];
   const storeAttempt = (record: AttemptRecord): void => {

@@ -238,7 +238,7 @@ function attemptOfState({ row, state }: JobNode): AttemptId | undefined {
   const slow = state === 'slow' ? row.alarms.find(({ event }) => event === 'slow') : undefined;
   const latest = latestResultOf(row);
   return (
-    (slow?.execution as AttemptId | undefined) ?? (latest === null ? undefined : attemptIdOf(latest.stamp, row.node))
+    (slow?.attemptId as AttemptId | undefined) ?? (latest === null ? undefined : attemptIdOf(latest.stamp, row.node))
   );
 }
 
@@ -287,7 +287,7 @@ function actionsOfGroup(
 }
 
 export function nodeGroupJson(
-  reads: Pick<StateReads, 'execution' | 'lastKeys'>,
+  reads: Pick<StateReads, 'attempt' | 'lastKeys'>,
   caller: Caller | null,
   job: JobRecord,
   group: NodeGroup,
@@ -298,7 +298,7 @@ export function nodeGroupJson(
   const latest = nodes.reduce((later, node) => (endMsOf(node) > endMsOf(later) ? node : later));
   const attempt = attemptOfState(latest);
   // Clients offer the output of the example. A row outlives its attempts, for example if a deletion is undone.
-  const isStored = attempt !== undefined && reads.execution(jobOnNode(job, latest.row.node), attempt) !== undefined;
+  const isStored = attempt !== undefined && reads.attempt(jobOnNode(job, latest.row.node), attempt) !== undefined;
   return {
     id,
     state,

@@ -148,7 +148,7 @@ function errorOf(state: StateReads, { job, runStamp }: NotDoneRun): string | und
   const attempt =
     runStamp === undefined
       ? undefined
-      : state.run({ job, runStamp })?.executions.findLast((one) => !hasSucceeded(one) && one.stop === null);
+      : state.run({ job, runStamp })?.allAttempts.findLast((one) => !hasSucceeded(one) && one.stop === null);
   const failure = attempt && readFailure(attempt);
   return failure ? describeFailure(failure) : undefined;
 }

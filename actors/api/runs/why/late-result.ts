@@ -26,11 +26,11 @@ function describeChild(state: StateReads, child: JobName, parentRun: Stamp): str
   const own = runs.find(({ startedBy }) => startedBy?.parents?.some(({ runStamp }) => runStamp === parentRun));
   if (own === undefined) {
     const { successCount = 0, errorCount = 0 } = state.get('progress', child) ?? {};
-    const hasAll = runs.flatMap(({ executions }) => executions).length >= successCount + errorCount;
+    const hasAll = runs.flatMap(({ allAttempts }) => allAttempts).length >= successCount + errorCount;
     // Retention deletes the oldest successes first.
     const hasOlder = runs.some(({ runStamp, result }) => runStamp < parentRun && result === 'succeeded');
     return hasAll || hasOlder ? 'has not run' : 'has no stored run for it';
   }
-  if (own.executions.length === 0) return own.result === null ? 'is about to run' : 'has not run';
+  if (own.allAttempts.length === 0) return own.result === null ? 'is about to run' : 'has not run';
   return own.result === null ? 'is already running' : 'has already run';
 }

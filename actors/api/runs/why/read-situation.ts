@@ -135,7 +135,7 @@ export class JobTimes {
     this.#nowMs = nowMs();
     this.#outcomes = new StoredOutcomes(state, name, rules, firstRun);
     this.#runs = firstRun === undefined ? state.runs(name) : state.runsFrom(name, keyOfRun(name, firstRun));
-    this.#attempts = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+    this.#attempts = this.#runs.flatMap(({ allAttempts }) => allAttempts).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
     this.#notDone = latestNotDone(state, name, LATEST_PLANS);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
@@ -169,7 +169,7 @@ export class JobTimes {
     if (job?.blocked != null && job.waitsFor === null) return job.blocked.forMs;
     // A user may have started a blocked run without its parent. The failure of that parent then no longer explains anything.
     const repair = findRepetition(this.#runs, wallMs(Math.max(0, ...past)), null);
-    const [firstAttempt] = repair?.cause === 'manual' ? repair.executions : [];
+    const [firstAttempt] = repair?.cause === 'manual' ? repair.allAttempts : [];
     if (firstAttempt !== undefined && parents.every(({ atMs }) => (atMs ?? 0) <= startOf(firstAttempt)))
       return firstAttempt.scheduledAtMs;
     // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
@@ -261,7 +261,7 @@ export class JobTimes {
       stored.result !== null &&
       state.waitingWork(this.#name).some(({ scheduledAtMs }) => scheduledAtMs === atMs);
     const record = isOtherWaiting ? null : stored;
-    const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
+    const runs = record?.allAttempts.toSorted((a, b) => a.attempt - b.attempt) ?? [];
     const waiting =
       record !== null && runs.length > 0
         ? waitingAttemptsOfRun(state, record)
@@ -395,13 +395,13 @@ export class JobTimes {
       // If the run hasn't started yet, `at` may have chosen the time of another run.
       atMs: dueMs,
       record,
-      runs: begun?.executions ?? [],
+      runs: begun?.allAttempts ?? [],
       waiting: waitingAttemptsOfRun(state, ref),
       // The outcome of the due time may be that of another run.
       outcome: absence === undefined ? null : rangeOfNote(noteOf(record)),
       // Only scheduled runs have a record of what they waited for.
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
-      lateResult: describeLateResult(state, begun?.executions ?? []),
+      lateResult: describeLateResult(state, begun?.allAttempts ?? []),
       repetition: findRepetition(this.#runs, dueMs, runStamp, planKeyOf(record)),
       notDone: this.#findNotDone(dueMs, (run) => run.runStamp === runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
@@ -543,7 +543,7 @@ export class JobTimes {
 
   /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */
   #runAt(atMs: WallMs, undoneKey: string | undefined): StoredRun | null {
-    const all = this.#runs.filter(({ scheduledAtMs, executions }) => scheduledAtMs === atMs && executions.length > 0);
+    const all = this.#runs.filter(({ scheduledAtMs, allAttempts }) => scheduledAtMs === atMs && allAttempts.length > 0);
     // Of the planned runs that share the time, one is explained, and preferably one that is not done.
     const key = all.some(({ cause }) => cause === 'schedule') ? undefined : (undoneKey ?? planKeyOf(all[0] ?? {}));
     const runs = all.filter((run) => planKeyOf(run) === key);

@@ -26,7 +26,7 @@ import {
  */
 export function applyStop(ledger: Ledger, command: Stop, out: Change[]): CommandResult {
   const { job, stamp, node } = command;
-  const record = ledger.runs.execution(job, stamp, node);
+  const record = ledger.runs.attempt(job, stamp, node);
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
   const id = attemptIdOf(stamp, node);
   if (record === undefined) return refused('execution_not_found', `job ${job} has no attempt ${id}`);
@@ -91,7 +91,7 @@ export function stopRun(ledger: Ledger, run: Run, work: readonly UnplacedWork[],
   }
   const retries = new Map(work.map((one) => [one.repeats, one]));
   for (const { job, stamp, node } of attempts) {
-    const record = ledger.runs.execution(job, stamp, node);
+    const record = ledger.runs.attempt(job, stamp, node);
     if (record !== undefined) stopAttempt(ledger, record, retries.get(attemptIdOf(stamp, node)) ?? null, nowNs, out);
   }
   // The attempt that a retry repeats may no longer be stored.

@@ -11,8 +11,7 @@ export function applyProgress(
   out: Change[],
 ): CommandResult {
   for (const { job, stamp, node, progress } of items) {
-    const record =
-      ledger.runs.execution(job, stamp, node) ?? ledger.runs.execution(ledger.currentName(job), stamp, node);
+    const record = ledger.runs.attempt(job, stamp, node) ?? ledger.runs.attempt(ledger.currentName(job), stamp, node);
     if (record?.state.result !== 'running') continue;
     const known = record.progress ?? noProgress;
     ledger.runs.putAttempt({ ...record, progress: mergeProgress(known, progress) });

@@ -122,7 +122,7 @@ interface FoundAttempt {
 }
 
 function findAttempt(ledger: Ledger, item: AttemptReport): FoundAttempt | undefined {
-  const record = ledger.runs.execution(item.job, item.stamp, item.node);
+  const record = ledger.runs.attempt(item.job, item.stamp, item.node);
   if (record !== undefined) return { record, item, isDeleted: false };
   const renamed = ledger.renamed(item);
   if (renamed !== null) return findAttempt(ledger, renamed);

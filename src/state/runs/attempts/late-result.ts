@@ -198,7 +198,7 @@ export function countingAttemptOf(ledger: Ledger, last: AttemptRecord): AttemptR
 /** Records that a node has returned, and still runs attempts that are recorded as lost. Users can then stop them again. */
 export function applyNoteRunning(ledger: Ledger, { items, nowMs }: NoteRunning): CommandResult {
   for (const { job, stamp, node } of items) {
-    const record = ledger.runs.execution(ledger.currentName(job), stamp, node);
+    const record = ledger.runs.attempt(ledger.currentName(job), stamp, node);
     if (record?.state.type === 'lost')
       ledger.runs.putAttempt({ ...record, state: { ...record.state, runningAtMs: nowMs } });
   }

@@ -250,7 +250,7 @@ export const refusingNode = record({
 });
 export type RefusingNode = Static<typeof refusingNode>;
 
-/** A running execution with the latest piece of its output, as in Dkron's /v1/busy. */
+/** A running attempt with the latest piece of its output, as in Dkron's /v1/busy. */
 export const busyAttempt = record({
   id: text<AttemptId>(),
   job: text<JobName>(),

@@ -8,7 +8,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { AttemptRecord, Run, RunRef } from '../records.ts';
 
 interface Attempts {
-  execution(job: JobName, stamp: Stamp, node: NodeName): AttemptRecord | undefined;
+  attempt(job: JobName, stamp: Stamp, node: NodeName): AttemptRecord | undefined;
   get(run: RunRef): Run | undefined;
 }
 
@@ -21,7 +21,7 @@ export function deadlineOf(
   if (runTimeout === null) return Number.POSITIVE_INFINITY;
   if (runTimeout === endOfHours) return attempts.get(attempt)?.closing?.atMs ?? Number.POSITIVE_INFINITY;
   const { job, repeats, startedAtNs } = attempt;
-  const before = repeats === undefined ? undefined : attempts.execution(job, stampOf(repeats), nodeOf(repeats));
+  const before = repeats === undefined ? undefined : attempts.attempt(job, stampOf(repeats), nodeOf(repeats));
   if (before !== undefined) return deadlineOf(attempts, { runTimeout }, before);
   // A planned run may have lost its earlier attempts while it slept.
   const hasSlept = repeats !== undefined && attempt.startedBy?.how === 'plan';

@@ -38,12 +38,12 @@ interface RunReads {
 export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun {
   const name = jobName(job);
   const runs = reads.runs(name);
-  const last = runs.findLast(({ executions }) => executions.some((one) => wallMsOf(one.startedAtNs) <= atMs));
-  const run = last?.executions.at(-1);
+  const last = runs.findLast(({ allAttempts }) => allAttempts.some((one) => wallMsOf(one.startedAtNs) <= atMs));
+  const run = last?.allAttempts.at(-1);
   const open = { job, result: null, retry: null };
   if (last === undefined || run === undefined) return { ...open, atMs: null, run: null };
-  const { result, executions } = last;
-  const endMs = wallMs(Math.max(...executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
+  const { result, allAttempts } = last;
+  const endMs = wallMs(Math.max(...allAttempts.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
   const retry =
     result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ runStamp }) => runStamp === last.runStamp);
   if (result === null || retry !== undefined || endMs > atMs + runLimits.lateStartThresholdMs)

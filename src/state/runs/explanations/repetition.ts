@@ -16,7 +16,7 @@ export const findRepetition = (
 ): StoredRun | null =>
   runs.findLast(
     (run) =>
-      run.executions.length > 0 &&
+      run.allAttempts.length > 0 &&
       (planKeyOf(run) === key || (after !== null && run.startedBy?.repeats === after)) &&
       (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
       // A child that was blocked starts at a later time than that of its cycle.
@@ -32,8 +32,8 @@ export const describeMark = ({ startedBy }: Pick<StoredRun, 'startedBy'>, time: 
   `marked as done${startedBy?.who ? ` by ${startedBy.who}` : ''} at ${time}`;
 
 /** Returns when a run ended or, if it is still running, when it started. */
-export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 'executions'>): WallMs {
-  const times = executions.map((one) => wallMsOf(result === null ? one.startedAtNs : one.finishedAtNs));
+export function endOrStartOf({ result, allAttempts }: Pick<StoredRun, 'result' | 'allAttempts'>): WallMs {
+  const times = allAttempts.map((one) => wallMsOf(result === null ? one.startedAtNs : one.finishedAtNs));
   return wallMs(Math.max(0, ...times));
 }
 

@@ -57,30 +57,30 @@ export function forgetAttempt(ledger: Ledger, record: AttemptRecord, nowNs: Wall
  */
 export function finishDeleted(
   ledger: Ledger,
-  execution: AttemptRecord,
+  attempt: AttemptRecord,
   output: Uint8Array,
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const { job, stamp, node } = execution;
+  const { job, stamp, node } = attempt;
   const { runs } = ledger;
-  const running = runs.execution(job, stamp, node);
+  const running = runs.attempt(job, stamp, node);
   if (running !== undefined) runs.deleteAttempt(running);
-  keepAttempt(ledger, execution, output);
-  const open = runs.open(execution);
-  const counted = open === undefined ? undefined : countNode(open, execution);
+  keepAttempt(ledger, attempt, output);
+  const open = runs.open(attempt);
+  const counted = open === undefined ? undefined : countNode(open, attempt);
   const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
   if (run !== undefined) {
     if (run.result !== null) ledger.reruns.runDeleted({ ...run, pending: 1 }, ledger.lastStampNs);
     if (run.result !== null) planEnded(ledger.runs, run);
     if (run.result !== null) keepRun(ledger, run);
     runs.put(run);
-    keepLost(ledger, run, [execution]);
+    keepLost(ledger, run, [attempt]);
   }
-  if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
+  if (open !== undefined && hasSucceeded(attempt)) noteSuccessOfDeleted(ledger, open, node);
   ledger.runs.forgetDeletedAttempts(job);
   const result = run !== undefined && isRunResult(run.result) ? run.result : null;
-  out.push({ type: 'attemptDropped', id: attemptIdOf(stamp, node), job, end: { execution, output, result } });
+  out.push({ type: 'attemptDropped', id: attemptIdOf(stamp, node), job, end: { attempt, output, result } });
 }
 
 const RETENTION_NS = BigInt(runLimits.outcomeDays * 86_400) * 1_000_000_000n;

@@ -26,7 +26,7 @@ export function keepRunsForUndo(ledger: Ledger, job: JobRecord): boolean {
     if (run.result !== null) keepRun(ledger, run);
     return true;
   });
-  for (const attempt of runs.executions(name)) if (attempt.state.result !== 'running') keepAttempt(ledger, attempt);
+  for (const attempt of runs.attemptsOfJob(name)) if (attempt.state.result !== 'running') keepAttempt(ledger, attempt);
   copy(overlay.table('runs'), overlay.table('runsForUndo'), absentRuns(name));
   copy(overlay.table('history'), overlay.table('historyForUndo'), prefixOf(name));
   copy(overlay.table('jobDays'), overlay.table('daysForUndo'), prefixOf(name));

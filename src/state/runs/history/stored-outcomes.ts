@@ -160,6 +160,6 @@ export function findAttemptById(
     return found === undefined && left > 0;
   };
   if (found === undefined) state.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, dueMs));
-  const attempts = found === undefined ? [] : (state.run({ job, runStamp: found })?.executions ?? []);
+  const attempts = found === undefined ? [] : (state.run({ job, runStamp: found })?.allAttempts ?? []);
   return attempts.findLast((one) => (node ?? one.node) === one.node && hasSucceeded(one) !== hasFailed);
 }

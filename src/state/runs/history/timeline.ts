@@ -51,17 +51,17 @@ class TimelineChanges {
   readonly records = new Map<string, Map<string, number>>();
 
   /** `by` is 1 if the entry is added, and -1 if it is removed. */
-  count(by: number, list: RunList, at: bigint, { job, runStamp }: RunRef, execution?: AttemptRecord): void {
+  count(by: number, list: RunList, at: bigint, { job, runStamp }: RunRef, record?: AttemptRecord): void {
     const [letter, timeBits] = lists[list];
     const [firstAt, firstStamp] = [truncated(at, timeBits), truncated(runStamp, STAMP_BITS)];
     const key = `${letter}${timeText(firstAt)}\0${firstStamp}`;
-    const attempt = execution === undefined ? '' : ` ${execution.stamp - runStamp} ${execution.node}`;
+    const attempt = record === undefined ? '' : ` ${record.stamp - runStamp} ${record.node}`;
     const entry = `${at - firstAt} ${runStamp - firstStamp} ${job}${attempt}`;
     const entries = this.records.get(key) ?? new Map<string, number>();
     this.records.set(key, entries.set(entry, (entries.get(entry) ?? 0) + by));
   }
 
-  execution(by: number, attempt: AttemptRecord): void {
+  attempt(by: number, attempt: AttemptRecord): void {
     const result = endStateOf(attempt);
     if (result !== null) this.count(by, result, attempt.finishedAtNs, attempt, attempt);
     if (isLateAttempt(attempt)) this.count(by, 'late', attempt.stamp, attempt, attempt);
@@ -73,7 +73,7 @@ class TimelineChanges {
     if (other == null) this.count(by, 'all', runStamp, run);
     if (isOpenRun(run) && (other == null || !isOpenRun(other))) this.count(by, 'open', runStamp, run);
     if (absence !== undefined) this.count(by, noteOf(run).result, wallNsOf(absence.toMs), run);
-    for (const attempt of attempts) if (other?.attempts.includes(attempt) !== true) this.execution(by, attempt);
+    for (const attempt of attempts) if (other?.attempts.includes(attempt) !== true) this.attempt(by, attempt);
   }
 }
 
@@ -88,8 +88,8 @@ export function updateTimeline(overlay: Overlay): void {
   }
   for (const { key, read, after } of overlay.table('attempts').changes()) {
     if (key.startsWith('\0')) continue;
-    if (read !== undefined) changes.execution(-1, read);
-    if (after !== null) changes.execution(1, after);
+    if (read !== undefined) changes.attempt(-1, read);
+    if (after !== null) changes.attempt(1, after);
   }
   const timeline = overlay.table('timeline');
   for (const [key, counts] of changes.records) {
@@ -103,9 +103,9 @@ export function updateTimeline(overlay: Overlay): void {
 function readEntry(firstAt: bigint, firstStamp: bigint, text: string): RunEntry {
   const [time = '', offset = '', job = '', attempt, ...node] = text.split(' ');
   const [at, runStamp] = [firstAt + BigInt(time), stamp(firstStamp + BigInt(offset))];
-  const execution =
+  const attemptId =
     attempt === undefined ? null : attemptIdOf(stamp(runStamp + BigInt(attempt)), nodeName(node.join(' ')));
-  return { job: jobName(job), runStamp, execution, at, position: `${timeText(at)}${runStamp}${execution ?? ''}` };
+  return { job: jobName(job), runStamp, attemptId, at, position: `${timeText(at)}${runStamp}${attemptId ?? ''}` };
 }
 
 /** Returns the latest entries of a list, newest first. */

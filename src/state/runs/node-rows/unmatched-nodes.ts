@@ -80,7 +80,7 @@ function countAgain(ledger: Ledger, name: JobName, node: NodeName): void {
   nodeRows.put(name, row);
   reviewRows(ledger, name, nowMs);
   const attempt =
-    isFailing(row) && row.lastFailure !== null ? runs.execution(name, row.lastFailure.stamp, node) : undefined;
+    isFailing(row) && row.lastFailure !== null ? runs.attempt(name, row.lastFailure.stamp, node) : undefined;
   const run = attempt && runs.get(attempt);
   const work = run && purposeOf(run);
   const job = ledger.job(name);

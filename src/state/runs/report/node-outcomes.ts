@@ -42,7 +42,7 @@ export function* outcomesOnNode(
   let read = 0;
   for (const run of runs) {
     addRun(stored, run, true);
-    const attempts = state.run(run)?.executions ?? [];
+    const attempts = state.run(run)?.allAttempts ?? [];
     const last = attempts.findLast((attempt) => attempt.node === node);
     const hasOwnResult = run.result === 'succeeded' || isFailedResult(run.result);
     if (last !== undefined) addRun(own, hasOwnResult ? { ...run, result: knownResultOf(last) } : run, true);

@@ -20,8 +20,8 @@ export const limits = {
 } as const;
 
 /**
- * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost
- * executions are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
+ * Returns the attempt that follows an ended attempt, or null if there is none. Failures are retried as in Dkron. Lost
+ * attempts are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
  */
 export function nextAttempt(
   ledger: Ledger,

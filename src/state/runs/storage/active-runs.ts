@@ -24,7 +24,7 @@ interface NodeLoad {
 
 export interface Running {
   /** The running attempts, most recent first. */
-  readonly executions: readonly AttemptRecord[];
+  readonly attempts: readonly AttemptRecord[];
   /** The load of each node. */
   readonly loads: ReadonlyMap<NodeName, NodeLoad>;
 }
@@ -37,7 +37,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
       yield;
       continue;
     }
-    for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
+    for (const record of runs.flatMap((run) => state.run(run)?.allAttempts ?? [])) {
       if (record.state.result !== 'running') continue;
       attempts.push(record);
       if (record.state.type === 'awaited') continue;
@@ -48,7 +48,7 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
       if (!load.jobs.includes(record.job)) load.jobs = [...load.jobs, record.job].sort().slice(0, JOBS_PER_NODE);
     }
   }
-  return { executions: latestFirst(attempts), loads };
+  return { attempts: latestFirst(attempts), loads };
 }
 
 /** Yields the unfinished runs page by page, latest first. Between two pages, yields null, so that the caller can pause. */

@@ -161,7 +161,7 @@ export class RunLedger {
     return this.openRuns(name, openRuns, oldestOpenRun);
   }
 
-  execution(job: JobName, at: Stamp, node: NodeName): AttemptRecord | undefined {
+  attempt(job: JobName, at: Stamp, node: NodeName): AttemptRecord | undefined {
     return findAttempt(this.reads, job, at, node);
   }
 
@@ -190,7 +190,7 @@ export class RunLedger {
     visitAttemptsOfJob(this.reads, job, visit);
   }
 
-  executions(job: JobName): readonly AttemptRecord[] {
+  attemptsOfJob(job: JobName): readonly AttemptRecord[] {
     const attempts: AttemptRecord[] = [];
     this.visitAttemptsOfJob(job, (record) => attempts.push(record) > 0);
     return attempts;

@@ -315,7 +315,7 @@ export function applyReassign(ledger: Ledger, command: Reassign, out: Change[]):
 }
 
 function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Change[]): void {
-  const record = ledger.runs.execution(item.job, item.stamp, item.node);
+  const record = ledger.runs.attempt(item.job, item.stamp, item.node);
   const job = ledger.job(item.job);
   if (record === undefined) {
     const renamed = ledger.renamed(item);

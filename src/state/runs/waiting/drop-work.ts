@@ -50,7 +50,7 @@ export const repeatedBy = (
   { runs }: Ledger,
   { job, repeats }: Pick<UnplacedWork, 'job' | 'repeats'>,
 ): AttemptRecord | undefined =>
-  repeats === undefined ? undefined : runs.execution(job, stampOf(repeats), nodeOf(repeats));
+  repeats === undefined ? undefined : runs.attempt(job, stampOf(repeats), nodeOf(repeats));
 
 /** Returns the waiting attempt that repeats this one. */
 export function nextAttemptOf(ledger: Ledger, ended: AttemptRecord): UnplacedWork | null {

@@ -357,7 +357,7 @@ describe('the dispatcher actor', () => {
       const [entry] = proposed();
       if (entry === undefined) throw new Error('nothing was proposed');
       state.apply(entry.command, entry.origin);
-      expect(state.executions('job1')).toEqual([]);
+      expect(state.attemptsOfJob('job1')).toEqual([]);
     });
 
     it('the end of an attempt without a record is acknowledged immediately', () => {

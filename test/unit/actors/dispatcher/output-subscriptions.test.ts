@@ -28,7 +28,7 @@ describe('output subscriptions', () => {
       state.job('a'),
       running,
       null,
-      { execution: () => undefined, get: () => undefined },
+      { attempt: () => undefined, get: () => undefined },
       { hasRules: () => true },
     );
     open = new Map([[start.id, start]]);

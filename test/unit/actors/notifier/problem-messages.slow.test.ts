@@ -256,7 +256,7 @@ describe('runs that were missed in an outage', () => {
 it('a missed run names its dead node, and gets an all-clear if the job succeeds before the leader sees the return', async () => {
   const [name = ''] = create(1, { tags: { gpu: 'yes' }, notify: asksNotRun });
   const [job, node] = [jobName(name), nodeName('n0')];
-  const unset = { explanation: '', node, execution: '', owner: '' };
+  const unset = { explanation: '', node, attemptId: '', owner: '' };
   const condition = { ...unset, state: 'never_runs', sinceMs: state.nowMs } as const;
   const jobs = [{ job, found: { cause: causeOf('no_node', { tags: 'gpu=yes' }), condition } }];
   state.apply({ ...findings, nowMs: state.nowMs, nodes: [{ node, tags: { gpu: 'yes' } }], jobs });

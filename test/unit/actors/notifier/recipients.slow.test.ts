@@ -210,7 +210,7 @@ describe('a run that hangs', () => {
     start('a');
     const [{ stamp, node } = { stamp: 0n, node: '' }] = state.running('a');
     const times = { sinceMs: state.nowMs, raisedMs: state.nowMs };
-    const alarm = { event: 'slow', ...times, limit: '1 h', explanation: '', execution: `${stamp}-${node}` } as const;
+    const alarm = { event: 'slow', ...times, limit: '1 h', explanation: '', attemptId: `${stamp}-${node}` } as const;
     state.apply({ type: 'raiseAlarms', alarms: [{ job: jobName('a'), alarm: { ...alarm, isUnasked: true } }] });
     const news = await world.pass(5);
     world.killLeader();
@@ -332,7 +332,7 @@ describe('a job that is renamed', () => {
     'after the alarm `%s` continues and resolves that incident',
     async (event) => {
       const raise = (job: string): unknown => {
-        const alarm = { event, sinceMs: state.nowMs, raisedMs: state.nowMs, limit: '', explanation: '', execution: '' };
+        const alarm = { event, sinceMs: state.nowMs, raisedMs: state.nowMs, limit: '', explanation: '', attemptId: '' };
         return state.apply({ type: 'raiseAlarms', alarms: [{ job: jobName(job), alarm }] });
       };
       create('a', { doneBy: '07:00', overdueAfter: '26h' });
@@ -470,7 +470,7 @@ describe('the work for one job does not grow with the number of other jobs', () 
       () => {
         const [{ stamp, node } = { stamp: 0n, node: '' }] = state.running('a');
         const times = { sinceMs: state.nowMs, raisedMs: state.nowMs };
-        const alarm = { event: 'slow', ...times, limit: '1s', explanation: '', execution: `${stamp}-${node}` } as const;
+        const alarm = { event: 'slow', ...times, limit: '1s', explanation: '', attemptId: `${stamp}-${node}` } as const;
         state.apply({ type: 'raiseAlarms', alarms: [{ job: jobName('a'), alarm }] });
       },
     ],

@@ -28,8 +28,8 @@ beforeEach(() => {
 
 function createNotifier(): Notifier {
   const { reader } = state;
-  const executions: Options['reads']['executions'] = (job, runStamp) =>
-    reader.executions(job).filter((record) => record.runStamp === runStamp);
+  const attemptsOfRun: Options['reads']['attemptsOfRun'] = (job, runStamp) =>
+    reader.attemptsOfJob(job).filter((record) => record.runStamp === runStamp);
   const senders: Senders = {
     http: async ({ url, body }) => void sent.push(`${url} ${body}`),
     mail: async (_, mail) => void sent.push(`${mail.to}: ${newsOf(mail)}`),
@@ -42,7 +42,7 @@ function createNotifier(): Notifier {
       const deleted = reader.deletedJob(name);
       return deleted && { ...readVersion(deleted.former), id: deleted.id };
     },
-    executions,
+    attemptsOfRun,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
     webhook: () => undefined,
@@ -408,7 +408,7 @@ describe('the result of a run decides who is notified', () => {
     expect(mailsOf(notifier)).toEqual([]);
     end('sync', 'failed');
     expect(mailsOf(notifier)).toEqual(expected);
-    expect(state.executions('sync')).toEqual([]);
+    expect(state.attemptsOfJob('sync')).toEqual([]);
   });
 
   it('a lost run that has succeeded is reported as a recovery, even if its job was deleted', () => {

@@ -94,7 +94,7 @@ describe('a clock that is repeatedly ahead', () => {
             world.rewind();
           }
           world.run(600_000);
-          const launched = world.state.executions(name).map(({ scheduledAtMs }) => scheduledAtMs);
+          const launched = world.state.attemptsOfJob(name).map(({ scheduledAtMs }) => scheduledAtMs);
           expect(new Set(launched).size).toBe(launched.length);
           const notes = world.state.reader.notes(name);
           const isNoted = (atMs: number): boolean => notes.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);

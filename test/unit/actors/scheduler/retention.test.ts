@@ -78,7 +78,7 @@ describe('RetentionSchedule', () => {
     world.look();
     world.state.setJob('a', { tags });
     expect(world.pass(5).length).toBeGreaterThan(0);
-    expect(world.state.executions('a')).toHaveLength(runLimits.attemptsPerJob);
+    expect(world.state.attemptsOfJob('a')).toHaveLength(runLimits.attemptsPerJob);
     expect(world.pass(5)).toEqual([]);
   });
 
@@ -139,7 +139,7 @@ describe('RetentionSchedule', () => {
           }
         }
         world.pass(60);
-        const records = state.executions('a');
+        const records = state.attemptsOfJob('a');
         const running = records.filter(({ state }) => state.result === 'running').length;
         expect(running).toBe(open);
         const { latestRun } = state.job('a');

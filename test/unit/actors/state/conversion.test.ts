@@ -72,7 +72,7 @@ describe('the conversion of a state of release 0.6', () => {
       ['skipped'],
       ['succeeded'],
     ]);
-    const outputs = reader.executions(jobName('few')).map((record) => Buffer.from(reader.output(record)).toString());
+    const outputs = reader.attemptsOfJob(jobName('few')).map((record) => Buffer.from(reader.output(record)).toString());
     expect(outputs).toEqual(['fine', 'x'.repeat(300)]);
     expect(reasonText(findPlan(reader, jobName('order'), 'early')?.reason)).toBe('job order is disabled');
     const { stored, expected } = readTimeline(reader);

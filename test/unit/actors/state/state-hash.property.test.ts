@@ -193,7 +193,7 @@ describe('the state hash', () => {
     server.apply([{ type: 'setJob', nowMs: T0, job: submitted('a'), next: null }], 0);
     server.apply([{ type: 'run', nowNs, name: jobName('a'), targets }], 0);
     const finish = (at: number, outcome: 'success' | 'lost'): Command => {
-      const { job, stamp, node } = server.reader.executions(jobName('a'))[at] as AttemptRecord;
+      const { job, stamp, node } = server.reader.attemptsOfJob(jobName('a'))[at] as AttemptRecord;
       const times = { startedAtNs: nowNs, finishedAtNs: nowNs, retryAtMs: T0 };
       const item = { job, stamp, node, ...times, outcome, output: new Uint8Array(0), droppedBytes: 0 };
       return { type: 'finish', nowNs, items: [item] };

@@ -43,7 +43,8 @@ const run: NotifiedAttempt = {
   output: 'exit status 3\ncopying\ndisk full\n',
   ending: endingOfOutput('exit status 3\ncopying\ndisk full\n'),
 };
-const success: NotifiedAttempt = { ...run, ending: undefined, attempt: 1, outcome: 'success', output: '12 files\n' };
+const { ending: _, ...unended } = run;
+const success: NotifiedAttempt = { ...unended, attempt: 1, outcome: 'success', output: '12 files\n' };
 const loss = plainEnding(
   { code: 'lost', value: 'its node stopped responding' },
   'attempt lost: its node stopped responding',

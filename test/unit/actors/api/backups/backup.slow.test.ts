@@ -327,7 +327,7 @@ describe('a backup', () => {
       attemptsKept: 2,
       attemptsRunning: 0,
     });
-    const last = target.state.executions('runs').at(-1);
+    const last = target.state.attemptsOfJob('runs').at(-1);
     expect(last?.state.result).toBe('lost');
     expect(textOf(target.send('GET', `/v1/jobs/runs/executions/${last?.stamp}-n0/output`))).toContain(
       'was running when the backup was made',
@@ -354,7 +354,7 @@ describe('a backup', () => {
     const job = target.state.job('z-parent');
     expect(job.effectiveFromMs).toBe(source.state.job('z-parent').effectiveFromMs);
     expect(job.anchorMs).toBe(source.state.job('z-parent').anchorMs);
-    const stamps = new Set(source.state.executions('z-parent').map(({ stamp }) => stamp));
+    const stamps = new Set(source.state.attemptsOfJob('z-parent').map(({ stamp }) => stamp));
     const run = target.state.run('z-parent');
     expect(run.type === 'launched' && [...stamps].every((stamp) => run.runStamp > stamp)).toBe(true);
     expect(target.state.job('planned').next).toEqual(source.state.job('planned').next);
@@ -371,11 +371,11 @@ describe('a backup', () => {
     target.state.setJob('z-parent', { schedule: '@every 1h', owner: 'other', successCount: 50 });
     target.state.run('z-parent');
     target.runToEnd();
-    const kept = target.state.executions('z-parent').length;
+    const kept = target.state.attemptsOfJob('z-parent').length;
     restore(target, file);
     const job = target.state.job('z-parent');
     expect([job.schedule, job.owner, job.successCount]).toEqual(['@every 10s', '', 51]);
-    expect(target.state.executions('z-parent')).toHaveLength(kept + 3);
+    expect(target.state.attemptsOfJob('z-parent')).toHaveLength(kept + 3);
     expect(job.attemptsKept).toBe(kept + 3);
   });
 
@@ -396,14 +396,14 @@ describe('a backup', () => {
     }
     const file = backupOf(source);
     restore(target, file);
-    expect(target.state.executions('busy')).toEqual(state.executions('busy'));
+    expect(target.state.attemptsOfJob('busy')).toEqual(state.attemptsOfJob('busy'));
     target.state.nowMs = wallMs(state.nowMs + 3_600_000);
     target.state.run('busy');
     for (const record of target.state.running('busy')) target.state.finish(record, 'success');
     // Retention deletes in groups, so the job has one attempt too many until the restore.
-    const before = target.state.executions('busy').slice(1);
+    const before = target.state.attemptsOfJob('busy').slice(1);
     restore(target, file);
-    expect(target.state.executions('busy')).toEqual(before);
+    expect(target.state.attemptsOfJob('busy')).toEqual(before);
     expect(target.state.job('busy').attemptsKept).toBe(runLimits.attemptsPerJob);
   });
 
@@ -419,7 +419,7 @@ describe('a backup', () => {
       ],
     });
     expect(target.state.reader.job('m-child')).toBeUndefined();
-    expect(target.state.executions('m-child')).toEqual([]);
+    expect(target.state.attemptsOfJob('m-child')).toEqual([]);
   });
 
   it('is restored partially if the log rejects a write, and the response reports how much was restored', () => {

@@ -46,5 +46,5 @@ it('a restored job does not take its former URL away from another job', () => {
   world.send('POST', '/v1/jobs/b/url', { body: JSON.stringify({ uuid: world.path.split('/').at(-1) }) });
   world.send('POST', '/v1/jobs/a/changes/latest/undo');
   world.post('');
-  expect(['a', 'b'].map((job) => world.state.executions(job).length)).toEqual([0, 1]);
+  expect(['a', 'b'].map((job) => world.state.attemptsOfJob(job).length)).toEqual([0, 1]);
 });

@@ -51,7 +51,7 @@ describe('a ping', () => {
     const body = Buffer.from(`+ curl ${world.path} \xff ${world.path.toUpperCase()}`, 'latin1');
     world.post(`?msg=${encodeURIComponent(world.path)}`, body);
     const outputs = world.state
-      .executions('a')
+      .attemptsOfJob('a')
       .map((one) => Buffer.from(world.state.reader.output(one)).toString('latin1'));
     expect(outputs).toEqual(['/ping/***\n+ curl /ping/*** \xff /PING/***']);
   });
@@ -199,7 +199,7 @@ describe('a heartbeat', () => {
     world.post(`/start?rid=${uuid(2)}`);
     world.pass(HOUR);
     world.post(`?rid=${uuid(2)}`);
-    expect(world.state.executions('a').map(({ state }) => state.result)).toEqual(['lost', 'success']);
+    expect(world.state.attemptsOfJob('a').map(({ state }) => state.result)).toEqual(['lost', 'success']);
     expect(world.read('/why?at=08:00').answer).toMatch(/^Lost: no result/);
   });
 
@@ -385,7 +385,7 @@ describe('the URL of a job', () => {
     for (const suffix of ['', '/fail', '/start']) world.post(suffix);
     const { body } = world.send('GET', '/v1/backup');
     expect(restored.send('POST', '/v1/restore', { body }).status).toBe(200);
-    expect(restored.state.executions('a').map(({ state }) => state.result)).toEqual(['success', 'failed', 'lost']);
+    expect(restored.state.attemptsOfJob('a').map(({ state }) => state.result)).toEqual(['success', 'failed', 'lost']);
     expect(restored.send('GET', world.path).status).toBe(200);
   });
 
@@ -434,7 +434,7 @@ describe('pings without an ID', () => {
     const dueMs = world.state.nowMs;
     world.pass(50_000);
     world.post('');
-    expect(world.state.executions('a').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([dueMs]);
+    expect(world.state.attemptsOfJob('a').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([dueMs]);
   });
 
   it('are missed even if a later one arrives within the grace time', () => {

@@ -41,7 +41,7 @@ it('a failed run is compared with the last successful one by settings, node and 
     api.state.nowMs = wallMs(api.state.nowMs + 60_000);
     api.state.run('feed', [node]);
     for (const record of api.state.running('feed')) api.state.finish(record, outcome, output);
-    return `${api.state.executions('feed').at(-1)?.stamp}-${node}`;
+    return `${api.state.attemptsOfJob('feed').at(-1)?.stamp}-${node}`;
   };
   const set = (command: string): void => {
     const by = { who: 'Jonas', from: '', atMs: api.state.nowMs };

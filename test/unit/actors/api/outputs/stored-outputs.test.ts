@@ -13,7 +13,7 @@ it('finds the stored outputs of earlier attempts of a renamed job', () => {
   api.state.setJob('a', { processors: { s3: {} }, concurrency: 'allow' });
   const first = runOnce('a');
   api.send('POST', '/v1/jobs/a/rename', { body: '{"name":"b"}' });
-  const [stored] = api.state.executions('b');
+  const [stored] = api.state.attemptsOfJob('b');
   expect(stored).toMatchObject({ startedAs: 'a' });
   expect(urlOf(first)).toEqual({ url: `https://s3/a/${first}` });
   expect(urlOf('1-n0')).toEqual({ url: 'https://s3/b/1-n0' });

@@ -368,7 +368,7 @@ it('an overdue job is a problem until it succeeds, or belongs to the problem tha
     raisedMs: nowMs,
     limit: '1h',
     explanation: '',
-    execution: '',
+    attemptId: '',
   } as const;
   api.state.apply({ type: 'raiseAlarms', alarms: ['idle', 'failing'].map((job) => ({ job: jobName(job), alarm })) });
   expect(get('/v1/problems').causes).toMatchObject([
@@ -414,7 +414,7 @@ it('a run that was launched late and then waited briefly for its pool is late be
   pass(52_000);
   for (const record of api.state.running('a')) api.state.finish(record, 'success');
   api.state.assignAll();
-  expect(api.state.reader.runs(jobName('b'))).toMatchObject([{ waitedFor: 'launch', executions: { length: 1 } }]);
+  expect(api.state.reader.runs(jobName('b'))).toMatchObject([{ waitedFor: 'launch', allAttempts: { length: 1 } }]);
   expect(get(`/v1/problems/${onlyId()}`)).toMatchObject({ kind: 'outage', runs: { late: 2 } });
 });
 

@@ -45,7 +45,7 @@ describe('/v1/jobs/{job}/backfill', () => {
     const { json } = ask(api, 'GET', '?from=2024-01-16T05:00:00Z&to=2024-01-16T08:00:00Z');
     const states = json.due_times.map(({ state }: { readonly state: string }) => state);
     expect(states).toEqual(['unknown', 'succeeded', 'succeeded', 'succeeded']);
-    expect(api.state.reader.executions(jobName('load')).length).toBeLessThan(3);
+    expect(api.state.reader.attemptsOfJob(jobName('load')).length).toBeLessThan(3);
   });
 
   it('starts a backfill that is listed with the reruns, and can be stopped like them', () => {

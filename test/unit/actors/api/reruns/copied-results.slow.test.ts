@@ -89,7 +89,7 @@ class Chain {
   }
 
   expectCompleteReruns(attempts: number): void {
-    expect(this.state.executions('remind').length).toBeLessThan(10);
+    expect(this.state.attemptsOfJob('remind').length).toBeLessThan(10);
     for (const outcome of ['failed', 'success'] as const) expect(this.rerun(outcome)).toEqual(this.passed.toSorted());
     expect(new Set(this.passed).size).toBe(attempts);
     expect(this.state.reader.list('undonePlans')).toEqual([]);
@@ -141,7 +141,7 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
         }
       });
     }
-    expect(state.executions('remind')).toHaveLength(18);
+    expect(state.attemptsOfJob('remind')).toHaveLength(18);
     state.adoptRules();
     expect(undoneTotalsOf(state.reader, jobName('log')).withoutCopies).toBe(10);
     chain.world.pass(1);

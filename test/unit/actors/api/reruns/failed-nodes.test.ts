@@ -201,7 +201,7 @@ class World {
       this.#api.send('POST', '/v1/jobs/upgrade/run', { body: JSON.stringify({ node, ...more }) });
       this.#end({ [node]: 'success' });
     } else if ('lateSuccess' in step) {
-      const lost = state.executions('upgrade').find(({ node }) => node === step.lateSuccess);
+      const lost = state.attemptsOfJob('upgrade').find(({ node }) => node === step.lateSuccess);
       state.finish(lost as AttemptRecord, 'success');
     } else if ('lostThenRepeated' in step) {
       const [first, second] = step.lostThenRepeated;

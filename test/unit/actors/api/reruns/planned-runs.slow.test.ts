@@ -50,7 +50,7 @@ it('a cancellation also reaches the retry of a rerun that was stopped', () => {
 it.each(['k00', 'k69'])('the key %s leads to the run of its rerun', (key) => {
   const world = duringRerun();
   world.pass(1_000);
-  const attempt = world.state.executions('remind').findLast(({ input }) => input?.params.text === key);
+  const attempt = world.state.attemptsOfJob('remind').findLast(({ input }) => input?.params.text === key);
   world.pass(2 * HOUR_MS);
   expect(attempt?.startedBy?.how).toBe('rerun');
   expect(world.read(key).run).toBe(attempt && idOfStamp(attempt.runStamp));

@@ -257,7 +257,7 @@ describe('a plan', () => {
     night.set('a', { retention: { count: 1 } });
     for (const hour of [1, 2, 3]) night.run('a', hour, 'failed');
     night.run('a', 5, 'success');
-    expect(night.api.state.executions('a')).toHaveLength(1);
+    expect(night.api.state.attemptsOfJob('a')).toHaveLength(1);
     const { steps } = night.plan();
     expect(steps.map(shown)).toEqual(['a 01:00 failed', 'a 02:00 failed', 'a 03:00 failed']);
     night.start();
@@ -409,7 +409,7 @@ describe('POST /v1/reruns', () => {
     for (const name of ['a', 'a', 'b']) night.end(name, 'success');
     const ended = night.ask('GET', '/1').json;
     expect(ended).toMatchObject({ state: 'finished', succeeded: 3, waiting: 0, running: 0, ended_at: timeText(8) });
-    const runs = night.api.state.executions('a').map(({ scheduledAtMs, state }) => [scheduledAtMs, state.result]);
+    const runs = night.api.state.attemptsOfJob('a').map(({ scheduledAtMs, state }) => [scheduledAtMs, state.result]);
     expect(runs.slice(2)).toEqual([
       [at(1), 'success'],
       [at(2), 'success'],

@@ -103,7 +103,7 @@ describe('the list of running attempts', () => {
     const turns = new Turns();
     const underWay = new ActiveWork({ ...new ApiHarness().services, ...turns.clock, state: state.reader });
     const found: (readonly string[])[] = [];
-    underWay.executions(null, (attempts) => found.push(attempts.map(({ job }) => job)));
+    underWay.attempts(null, (attempts) => found.push(attempts.map(({ job }) => job)));
     let count = 0;
     while (found.length === 0 && turns.next()) count += 1;
     expect(found[0]).toEqual(names.toReversed());

@@ -204,7 +204,7 @@ describe('launches in the API', () => {
     api.state.launch('b', 0);
     expect(list('state=lost')).toHaveLength(1);
     api.runToEnd();
-    const [attempt] = api.state.executions('a');
+    const [attempt] = api.state.attemptsOfJob('a');
     expect(list('state=lost')).toEqual([
       {
         job: 'a',
@@ -350,7 +350,7 @@ describe('launches in the API', () => {
     skip('a');
     expect([ask('state=missed').total, ask('state=skipped').total]).toEqual([String(runLimits.notesPerJob - 2), '2']);
     for (let index = 0; index < runLimits.attemptsPerJob + 10; index += 1) lose('b');
-    const stored = String(api.state.executions('b').length);
+    const stored = String(api.state.attemptsOfJob('b').length);
     expect(Number(stored)).toBeLessThan(runLimits.attemptsPerJob + 10);
     expect([ask('state=lost').total, ask('state=lost&job=b').total]).toEqual([stored, stored]);
     expect(list('state=lost')).toEqual(list('state=lost&job=b'));

@@ -191,7 +191,7 @@ describe('a service that plans runs with its own keys, and only has the role run
     pass(HOUR, 'failed');
     plan('order-3');
     const results = (job: string) => ['order-1', 'order-2', 'order-3'].map((key) => read(key, job));
-    expect(api.state.executions('a')).toHaveLength(1);
+    expect(api.state.attemptsOfJob('a')).toHaveLength(1);
     rename('a', 'b');
     const failed = { result: 'failed', run: expect.any(String) };
     expect(results('b')).toMatchObject(

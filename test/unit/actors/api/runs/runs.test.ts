@@ -74,7 +74,7 @@ describe('a run with parameters or other options', () => {
     const api = withJobs();
     const answer = run(api, name, body);
     expect([answer.status, header(answer, 'Carillon-Error')]).toEqual([400, `run_invalid; ${message}`]);
-    expect(api.state.executions(name)).toEqual([]);
+    expect(api.state.attemptsOfJob(name)).toEqual([]);
   });
 
   it.each(['{"id":"plain","name":"plain"}', 'anything', '[]'])(
@@ -82,7 +82,7 @@ describe('a run with parameters or other options', () => {
     (body) => {
       const api = withJobs();
       expect(run(api, 'plain', body).status).toBe(200);
-      expect(api.state.executions('plain')[0]).not.toHaveProperty('input');
+      expect(api.state.attemptsOfJob('plain')[0]).not.toHaveProperty('input');
     },
   );
 
@@ -107,7 +107,7 @@ describe('a run with parameters or other options', () => {
         /^run_invalid; "at" is not supported, because this request starts the job immediately. .*planned-runs/,
       ),
     ]);
-    expect(api.state.executions(name)).toEqual([]);
+    expect(api.state.attemptsOfJob(name)).toEqual([]);
   });
 
   it('setting the command, the environment or the node of a run requires the `operator` role', () => {

@@ -126,7 +126,7 @@ describe.each(engines)('names and keys with %s', (engine, makeServer) => {
 
   it('does not read an encoded slash as the end of a name', async () => {
     expect((await fetch(`${api.url}/v1/jobs/kept%2Fexecutions`, { method: 'DELETE' })).status).toBe(404);
-    expect(api.harness.state.executions('kept')).toHaveLength(1);
+    expect(api.harness.state.attemptsOfJob('kept')).toHaveLength(1);
   });
 
   it.each(['张三', 'remind-张三', '张三:order-17', 'a张三b', ''])('starts no run with the key %j', async (key) => {

@@ -1071,7 +1071,7 @@ const attemptCases: Case[] = [
     ask: 'GET /v1/jobs/runs/executions/RUNS/output?follow',
     code: 'overloaded',
     given: (api) => {
-      const path = `/v1/jobs/runs/executions/${api.state.executions('runs').at(-1)?.stamp}-n0/output?follow`;
+      const path = `/v1/jobs/runs/executions/${api.state.attemptsOfJob('runs').at(-1)?.stamp}-n0/output?follow`;
       for (let followers = 0; followers < subscriptionsLimits.outputFollowers; followers += 1) api.request('GET', path);
     },
   },
@@ -1199,7 +1199,7 @@ function answered(one: Case) {
   const { ask, given, body: sent = '', headers = {}, isUpgrade = false } = one;
   const api = apiFor(one);
   given?.(api);
-  const id = (name: string): string => `${api.state.executions(name).at(-1)?.stamp}-n0`;
+  const id = (name: string): string => `${api.state.attemptsOfJob(name).at(-1)?.stamp}-n0`;
   const [method = '', target = ''] = ask
     .replaceAll('ENDED', id('ended'))
     .replace('STAMP', id('ended').replace(/-.*/, ''))

@@ -169,7 +169,7 @@ describe('deadlines', () => {
     state.setJob('backup', { ...nightly, notify: { ...doneBy7, overdueAfter: '26h' } });
     run('backup', -22, 'success');
     run('backup', 2, 'lost');
-    const [lost] = state.executions('backup').slice(-1);
+    const [lost] = state.attemptsOfJob('backup').slice(-1);
     if (lost === undefined) throw new Error('the job was not launched');
     state.finish(lost, 'success');
     expect([eventsAt(7.1), eventsAt(28.2), eventsAt(28.3), eventsAt(31.1)]).toEqual([

@@ -60,7 +60,7 @@ describe('carillon backup and restore', () => {
     });
     expect(restored.error).toContain('100% 1/1');
     expect(target.names()).toEqual(['a', 'b', 'c', 'child']);
-    expect(target.harness.state.executions('a')).toEqual(source.harness.state.executions('a'));
+    expect(target.harness.state.attemptsOfJob('a')).toEqual(source.harness.state.attemptsOfJob('a'));
   });
 
   it('carillon restore warns if the end of a pause can repeat a run', async () => {
@@ -84,7 +84,7 @@ describe('carillon backup and restore', () => {
     expect(restored.error).toContain('carillon restore --take-over --disabled x.backup\n');
     const jobs = (api: HttpApi) => api.names().map((name) => api.harness.state.job(jobName(name)));
     expect(jobs(target).map((job) => job?.disabled)).toEqual([true, true, true, true, true]);
-    expect(target.harness.state.executions('a')).toEqual(source.harness.state.executions('a'));
+    expect(target.harness.state.attemptsOfJob('a')).toEqual(source.harness.state.attemptsOfJob('a'));
 
     target.create({ name: 'own', disabled: true });
     const enabled = await target.cli(['jobs', 'enable', '--backup', 'x.backup'], terminal, folder.path);
@@ -234,7 +234,7 @@ describe('carillon backup and restore', () => {
   /** A restore compresses long outputs. */
   const attemptsIn = ({ harness: { state } }: HttpApi, job: string) =>
     state
-      .executions(job)
+      .attemptsOfJob(job)
       .map((one) => ({ ...one, compressedBytes: undefined, output: Buffer.from(state.reader.output(one)).toString() }));
 
   it('carillon restore sends a large backup in chunks', async () => {

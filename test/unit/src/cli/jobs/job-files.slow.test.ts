@@ -452,7 +452,7 @@ describe('with a server', () => {
     expect((await apply(renamed, '--prune')).out).toBe(
       '~ new\n    name: "old" → "new"\n0 to create, 1 to change, 0 to delete, 1 unchanged\nApplied\n',
     );
-    expect([api.names(), api.harness.state.executions('new').length]).toEqual([['child', 'new'], 1]);
+    expect([api.names(), api.harness.state.attemptsOfJob('new').length]).toEqual([['child', 'new'], 1]);
     expect((await apply(renamed)).out).toContain('2 unchanged');
     expect((await apply(`{name: child, renamed_from: new, ${manual}}`)).error).toContain('both jobs exist');
   });

@@ -203,14 +203,14 @@ describe('carillon jobs run and backfill', () => {
 
   it('run passes parameters, and `rerun --again` reuses those of an earlier run', async () => {
     api.create({ name: 'a', params: [{ name: 'day', required: true }, { name: 'note' }], schedule: '@manually' });
-    const inputs = (): unknown[] => api.harness.state.executions('a').map(({ input }) => input);
+    const inputs = (): unknown[] => api.harness.state.attemptsOfJob('a').map(({ input }) => input);
     const run = (...more: string[]) => api.cli(['jobs', 'run', 'a', ...more]);
     expect((await run()).error).toBe('Error: job a: the parameter day is required\n');
     expect((await run('--param', 'day')).error).toContain('must have the form name=value, such as day=2026-12-01');
     expect((await run('--param', 'day=a=b', '--command', 'echo x')).exitCode).toBe(0);
     const first = { params: { day: 'a=b', note: '' }, command: 'echo x' };
     expect(inputs()).toEqual([first]);
-    const [{ stamp, node } = { stamp: 0, node: '' }] = api.harness.state.executions('a');
+    const [{ stamp, node } = { stamp: 0, node: '' }] = api.harness.state.attemptsOfJob('a');
     const again = await api.cli(['rerun', 'a', '--again', `${stamp}-${node}`, '--param', 'note=2', '--run']);
     expect(again.exitCode).toBe(0);
     expect(inputs()[1]).toEqual({ ...first, params: { day: 'a=b', note: '2' } });

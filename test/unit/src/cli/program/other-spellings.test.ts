@@ -58,7 +58,7 @@ it('`rerun JOB` only starts its plan with --run, and only repeats this job', asy
 
 it('`rerun --again` shows the input of the earlier run, and only starts it with --run', async () => {
   api.create({ name: 'report', params: [{ name: 'day' }, { name: 'note' }], schedule: '@manually' });
-  const inputs = () => api.harness.state.executions('report').map(({ input }) => input);
+  const inputs = () => api.harness.state.attemptsOfJob('report').map(({ input }) => input);
   await cli('run report --detach --param day=monday --command true');
   const [{ run }] = JSON.parse((await cli('runs report --attempts --json')).out);
   const again = `rerun report --again ${run} --param note=2`;
@@ -78,7 +78,7 @@ it.each([
   ['load --follow --run', '--follow requires'],
 ])('`rerun %s` is refused', async (line, reason) => {
   expect(await cli(`rerun ${line}`)).toMatchObject({ exitCode: 1, error: expect.stringContaining(reason) });
-  expect(api.harness.state.executions('load')).toHaveLength(1);
+  expect(api.harness.state.attemptsOfJob('load')).toHaveLength(1);
 });
 
 it('`settings` shows and changes the defaults, and changes none if a value is invalid', async () => {

@@ -80,7 +80,7 @@ it('rerun shows on how many nodes a run has ended', async () => {
   state.run('deploy', ['n1', 'n2']);
   for (const record of state.running('deploy')) state.finish(record, 'failed');
   state.run('deploy', ['n1', 'n2'], undefined, undefined, {
-    first: state.executions('deploy')[0]?.runStamp ?? stamp(0n),
+    first: state.attemptsOfJob('deploy')[0]?.runStamp ?? stamp(0n),
     succeeded: [],
   });
   for (const record of state.running('deploy').slice(1)) state.finish(record, 'success');

@@ -25,7 +25,7 @@ describe('runs of a job for a long period', () => {
 
   it('accounts for each day, although the runs are deleted', async () => {
     const cli = await commandLineOf(world.api);
-    expect(world.api.state.executions('backup').length).toBeLessThan(30);
+    expect(world.api.state.attemptsOfJob('backup').length).toBeLessThan(30);
     expect((await cli('runs', 'backup', '--since', '365d')).out).toMatchInlineSnapshot(`
       "backup from 2026-05-30 to 2027-05-30 (Asia/Tokyo): 126 succeeded, 23 failed
       Days with a success: 126. Days with runs, but no success: 23

@@ -11,7 +11,7 @@ afterEach(() => api.close());
 
 const run = (line: string) => api.cli(line.split(' '), noTerminal);
 const upload = { name: 'upload', schedule: '@every 10s', params: [{ name: 'region', default: 'in ${var.region}' }] };
-const paramsOfRuns = () => api.harness.state.executions('upload').map(({ input }) => input?.params);
+const paramsOfRuns = () => api.harness.state.attemptsOfJob('upload').map(({ input }) => input?.params);
 
 it('jobs use the value that a variable had when their run began', async () => {
   expect((await run('vars set region eu')).out).toBe('Set region; jobs use it from their next run\n');

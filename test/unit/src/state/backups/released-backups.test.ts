@@ -30,7 +30,7 @@ it.each([
   restoreBytes(harness, readFileSync(new URL(`${release}/backup`, recordings)), (command) => harness.apply(command));
   const resultsOf = (name: string) => {
     const outcomes = new StoredOutcomes(harness.reader, jobName(name), rules);
-    return [...new Set(harness.executions(name).map(({ scheduledAtMs }) => outcomes.of(scheduledAtMs)?.kind))];
+    return [...new Set(harness.attemptsOfJob(name).map(({ scheduledAtMs }) => outcomes.of(scheduledAtMs)?.kind))];
   };
   expect(['full', 'fails', 'lost', 'tick'].map(resultsOf)).toEqual([
     ['succeeded'],

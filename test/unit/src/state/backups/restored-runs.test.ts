@@ -66,11 +66,11 @@ function restored(original: StateHarness, hasPreviousFormat: boolean, times = 1)
 }
 
 const runsOf = ({ reader }: StateHarness) =>
-  reader.runs(job).map(({ runStamp, scheduledAtMs, result, executions }) => ({
+  reader.runs(job).map(({ runStamp, scheduledAtMs, result, allAttempts }) => ({
     runStamp,
     scheduledAtMs,
     result,
-    executions: executions.map(
+    allAttempts: allAttempts.map(
       (one) => `${one.stamp} ${one.node} ${one.state.result} ${one.repeats} ${reader.output(one).length}`,
     ),
   }));
@@ -106,7 +106,7 @@ describe.each([
     original.runOnMany(job, 1);
     original.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
     expect(restored(original, hasPreviousFormat).reader.runs(job)).toMatchObject([
-      { result: 'partially_failed', executions: [{ state: { result: 'success' } }] },
+      { result: 'partially_failed', allAttempts: [{ state: { result: 'success' } }] },
       { result: 'succeeded' },
     ]);
   });

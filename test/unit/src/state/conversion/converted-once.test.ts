@@ -14,7 +14,7 @@ function withoutEnding(output: string, droppedBytes: number): StateHarness {
   state.run('a');
   state.finish(state.running('a')[0]!, 'failed', output, undefined, undefined, droppedBytes);
   const ledger = new Ledger(state.reader);
-  const { ending: _, ...attempt } = state.reader.executions(state.job('a').name)[0]!;
+  const { ending: _, ...attempt } = state.reader.attemptsOfJob(state.job('a').name)[0]!;
   ledger.runs.putAttempt(attempt);
   state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
   return state;
@@ -58,7 +58,7 @@ describe.each([
     'stores the ending of an old attempt with the output %j, of which %i bytes were dropped',
     (output, droppedBytes, ending) => {
       const state = convert(withoutEnding(output, droppedBytes));
-      expect(state.reader.executions(state.job('a').name)).toMatchObject([{ ending }]);
+      expect(state.reader.attemptsOfJob(state.job('a').name)).toMatchObject([{ ending }]);
     },
   );
 });

@@ -185,7 +185,7 @@ describe('if deployment 1 has failed and 2 has succeeded', () => {
     return world;
   }
   const chosen = (world: FateWorld) => {
-    const [first] = world.state.executions('a');
+    const [first] = world.state.attemptsOfJob('a');
     const runs = [{ job: 'a', scheduled_at: new Date(first?.scheduledAtMs ?? 0).toISOString() }];
     return world.ask('POST', '/v1/reruns/plan', { runs });
   };

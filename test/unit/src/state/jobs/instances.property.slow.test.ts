@@ -130,7 +130,7 @@ class Cluster {
           runs: reader
             .runs(name)
             .slice(-2)
-            .map(({ scheduledAtMs, result, executions }) => [scheduledAtMs, result, executions.at(-1)?.attempt]),
+            .map(({ scheduledAtMs, result, allAttempts }) => [scheduledAtMs, result, allAttempts.at(-1)?.attempt]),
           absences: reader.notes(name).map(({ fromMs, result, reason }) => [fromMs, result, reason.code]),
           owed: notDoneRuns(reader, name).map(({ purpose, state }) => [purpose.forMs, state]),
           waiting: reader.waitingWork(name).map(({ reason, dueAtMs }) => [reason, dueAtMs]),

@@ -106,7 +106,7 @@ it('a backup brings back the instances with their runs, owed work, rows and prob
       notDone: { listed: notDone?.listed },
     });
   }
-  expect(restored.executions('dump@a')).toHaveLength(1);
+  expect(restored.attemptsOfJob('dump@a')).toHaveLength(1);
   expect(rowsOf(restored.reader, jobName('dump'))).toEqual(rowsOf(state.reader, jobName('dump')));
   expect(openProblems(restored.reader)).toMatchObject([{ cause: { values: ['Permission denied'] } }]);
   expect(restored.job('dump')).toMatchObject({ successCount: 1, errorCount: 1, status: 'partially_failed' });

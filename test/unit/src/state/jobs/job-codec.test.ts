@@ -71,7 +71,7 @@ it('the records of the first release are converted, and its log entry is still e
   const fields = { retries: 2, metadata: { team: 'a' } };
   expect(harness.job('old')).toMatchObject({ ...fields, successCount: 1, status: 'success', dependentJobs: ['child'] });
   expect(harness.reader.runs(jobName('old'))).toMatchObject([
-    { scheduledAtMs: T0 + 10_000, result: 'succeeded', executions: [{ node: NODE, state: { result: 'success' } }] },
+    { scheduledAtMs: T0 + 10_000, result: 'succeeded', allAttempts: [{ node: NODE, state: { result: 'success' } }] },
   ]);
   harness.adoptRules();
   expect(harness.assignAll()).toBe(1);
@@ -104,7 +104,7 @@ it('the records of release 0.2 are converted, and its log entries are still enco
   const nowNs = wallNs(BigInt(T0) * 1_000_000n);
   const input = { params: { day: 'monday' }, command: 'false', env: 'A=b', node: NODE };
   encode({ type: 'run', nowNs, name: jobName('new'), targets: [{ node: NODE, epoch: epoch(1) }], input });
-  for (const { stamp, node, startedAtNs } of harness.executions('new')) {
+  for (const { stamp, node, startedAtNs } of harness.attemptsOfJob('new')) {
     const [finishedAtNs, output] = [wallNs(startedAtNs + 5_000_000_000n), Buffer.from('exit status 1\nout\n')];
     const end = { job: jobName('new'), stamp, node, startedAtNs, finishedAtNs, output, droppedBytes: 0 };
     const retryAtMs = wallMs(T0 + 6_000);
@@ -125,7 +125,7 @@ it('the records of release 0.2 are converted, and its log entries are still enco
   expect(reader.waitingWork(jobName('new'))).toMatchObject([{ reason: 'retry', attempt: 2 }]);
   expect(reader.list('reruns')).toMatchObject([{ kind: 'backfill', total: 1, running: 1 }]);
   expect([reader.access.tokens(), reader.deletedJob(jobName('later'))?.name]).toEqual([[token], 'later']);
-  expect(harness.executions('new')).toMatchObject([{ state: { result: 'failed' }, input, values: { rows: '7' } }]);
+  expect(harness.attemptsOfJob('new')).toMatchObject([{ state: { result: 'failed' }, input, values: { rows: '7' } }]);
 });
 
 it('output times are stored after the fields that release 0.2 reads', () => {
@@ -146,7 +146,7 @@ it('output times are stored after the fields that release 0.2 reads', () => {
   };
   const measured = { cpuMs: 5, memoryBytes: 8 << 30 };
   harness.apply(finish({ outputTimes }));
-  const [ended] = harness.executions('a');
+  const [ended] = harness.attemptsOfJob('a');
   expect(ended).toMatchObject({ outputTimes });
   expect(ended).not.toHaveProperty('values');
   const record = attemptCodec.encode({ ...running, outputTimes });

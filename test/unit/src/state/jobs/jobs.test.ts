@@ -76,8 +76,8 @@ describe('deleting a job', () => {
     const [record] = harness.running('job');
     if (record === undefined) throw new Error('no execution is running');
     harness.apply({ type: 'deleteJob', name: jobName('job') });
-    expect(harness.executions('job')).toEqual([]);
-    expect(harness.executions('job2')).toHaveLength(1);
+    expect(harness.attemptsOfJob('job')).toEqual([]);
+    expect(harness.attemptsOfJob('job2')).toHaveLength(1);
     expect(harness.changesOf('attemptDropped')).toHaveLength(1);
     harness.setJob('job');
     harness.finish(record, 'failed');
@@ -115,7 +115,7 @@ describe('deleting the attempts of a job', () => {
     for (const record of harness.running('job1')) harness.finish(record, 'success');
     harness.run('job1');
     harness.apply({ type: 'deleteExecutions', name: jobName('job1') });
-    expect(harness.executions('job1')).toMatchObject([{ state: { result: 'running' }, wiped: true }]);
+    expect(harness.attemptsOfJob('job1')).toMatchObject([{ state: { result: 'running' }, wiped: true }]);
     expect(harness.job('job1')).toMatchObject({
       successCount: 0,
       lastSuccess: null,

@@ -34,15 +34,15 @@ describe('a renamed job', () => {
     state.finish(state.running('a')[0] as never, 'failed', 'no space');
     state.nowMs = wallMs(T0 + 60_000);
     const { name: _, ...before } = state.job('a');
-    const [run] = state.executions('a');
+    const [run] = state.attemptsOfJob('a');
     const outcomes = readOutcomes(state.reader, a);
     expect(outcomes.ranges.map(({ kind }) => kind).sort()).toEqual(['failed', 'missed', 'succeeded']);
     expect(rename()).toEqual({ type: 'done' });
     expect(state.reader.job(a)).toBeUndefined();
     expect(state.job('b')).toEqual({ ...before, name: 'b' });
     expect(state.reader.get('jobIds', 'b')).toBe(id);
-    expect(state.executions('b')).toEqual([{ ...run, job: 'b', startedAs: 'a' }]);
-    expect(text(state.reader.output(state.executions('b')[0] as never))).toBe('no space');
+    expect(state.attemptsOfJob('b')).toEqual([{ ...run, job: 'b', startedAs: 'a' }]);
+    expect(text(state.reader.output(state.attemptsOfJob('b')[0] as never))).toBe('no space');
     expect(readOutcomes(state.reader, b)).toEqual(outcomes);
     expect(state.reader.jobOfRun((run as never as { runStamp: never }).runStamp)).toBe('b');
     // The counters of the whole state must not change either.
@@ -62,7 +62,7 @@ describe('a renamed job', () => {
     state.assignAll();
     state.finish(state.running('b')[0] as never, 'success', 'second');
     expect(state.job('b')).toMatchObject({ openRuns: 0, successCount: 1, errorCount: 1, status: 'success' });
-    expect(state.executions('b').map((one) => text(state.reader.output(one)))).toEqual(['first', 'second']);
+    expect(state.attemptsOfJob('b').map((one) => text(state.reader.output(one)))).toEqual(['first', 'second']);
     // The outputs are deleted together with the attempts.
     state.apply({ type: 'deleteJob', name: b });
     expect(state.reader.list('outputs')).toEqual([]);
@@ -172,7 +172,7 @@ describe('a renamed job', () => {
       state.assignAll();
       state.finish(state.running('b')[0] as never, 'success');
     }
-    expect(state.executions('b').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual(dueTimes);
+    expect(state.attemptsOfJob('b').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual(dueTimes);
     expect(state.reader.list('reruns')).toMatchObject([{ jobsPrefix: 'b', succeeded: 3, endedAtMs: state.nowMs }]);
   });
 

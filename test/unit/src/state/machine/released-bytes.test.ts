@@ -192,9 +192,9 @@ it('all records of release 0.3 can be read after the conversion', () => {
   for (const table of Object.keys(tables) as Table[]) reader.list(table);
   expect(reader.jobNamesAfter('', 10)).toEqual(['a', 'b', 'child', 'follower']);
   expect(state.job('a')).toMatchObject({ pool: 'disks', retries: 1, concurrency: 'forbid' });
-  expect(reader.runs(a)).toMatchObject([{ result: null, executions: [{ state: { result: 'failed' } }] }]);
+  expect(reader.runs(a)).toMatchObject([{ result: null, allAttempts: [{ state: { result: 'failed' } }] }]);
   expect(reader.waitingWork(a)).toMatchObject([{ reason: 'retry', attempt: 2, waits: { for: 'pool' } }]);
-  expect(state.executions('a').map((record) => Buffer.from(reader.output(record)).toString())).toEqual(['out']);
+  expect(state.attemptsOfJob('a').map((record) => Buffer.from(reader.output(record)).toString())).toEqual(['out']);
   expect(reader.notes(a)).toMatchObject([
     { result: 'skipped', reason: { code: 'overlap' } },
     { result: 'missed', count: 4 },

@@ -32,7 +32,7 @@ function run(output = compressed): string {
 }
 
 const outputsIn = (state: StateHarness) =>
-  state.executions('a').map((one) => Buffer.from(state.reader.output(one)).toString());
+  state.attemptsOfJob('a').map((one) => Buffer.from(state.reader.output(one)).toString());
 
 it('short and incompressible outputs stay as they are', () => {
   expect([Buffer.alloc(500), randomBytes(50_000)].map(compressOutput)).toEqual([null, null]);
@@ -42,7 +42,7 @@ it('the API, a search and a child get the original bytes', () => {
   const { state } = api;
   state.setJob('child', { schedule: '', parentJob: 'a' });
   expect(textOf(api.send('GET', run()))).toBe(log);
-  expect(state.executions('a')).toMatchObject([{ outputBytes: log.length }]);
+  expect(state.attemptsOfJob('a')).toMatchObject([{ outputBytes: log.length }]);
   expect(state.reader.list('outputs')[0]?.length).toBeLessThan(log.length / 5);
   state.nowMs = wallMs(state.nowMs + 1_000);
   expect(textOf(api.send('GET', '/v1/executions/matches?text=1234'))).toContain('invoice 1234 was booked');
@@ -58,7 +58,7 @@ it('a backup has the original bytes, and a restore compresses them again', () =>
   expect(Buffer.from(backup).includes(log)).toBe(true);
   const restored = new StateHarness();
   restoreBytes(restored, backup, (command) => restored.apply(command));
-  expect([outputsIn(restored), restored.executions('a')[0]?.compressedBytes]).toEqual([
+  expect([outputsIn(restored), restored.attemptsOfJob('a')[0]?.compressedBytes]).toEqual([
     [log],
     compressed?.compressedBytes,
   ]);

@@ -129,7 +129,7 @@ describe('runs that are due before a pause, but have not started', () => {
         state.assignAll();
         finishAll(state, 'b');
       }
-      expect(state.executions('b').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([T0 + MINUTE, ...dueTimes]);
+      expect(state.attemptsOfJob('b').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([T0 + MINUTE, ...dueTimes]);
     },
   );
 });

@@ -104,10 +104,10 @@ describe('a rerun of several nights', () => {
 
     /** The parent runs of each report, as hours since the beginning of day 2. */
     get reports(): readonly string[] {
-      const runs = ['orders', 'prices'].flatMap((name) => this.executions(name));
+      const runs = ['orders', 'prices'].flatMap((name) => this.attemptsOfJob(name));
       const hourOf = (id: string | undefined): number =>
         ((runs.find(({ stamp, node }) => `${stamp}-${node}` === id)?.scheduledAtMs ?? 0) - T0) / HOUR;
-      return this.executions('report').map(({ runStamp }) =>
+      return this.attemptsOfJob('report').map(({ runStamp }) =>
         new ParentRuns(this.reader)
           .of({ job: jobName('report'), runStamp })
           .map(({ job, executions }) => `${job} ${hourOf(executions[0])}`)

@@ -40,7 +40,7 @@ it('all details of a result reach the record of the attempt unchanged', () => {
   const item = createFinishItem({ start }, received, received.output, now, { below: () => 0 }, 100);
   harness.apply({ type: 'finish', nowNs: now.wallNs, items: [item] });
 
-  expect(harness.executions('a')).toMatchObject([{ state: { result: 'success' }, droppedBytes: 4, ...details }]);
+  expect(harness.attemptsOfJob('a')).toMatchObject([{ state: { result: 'success' }, droppedBytes: 4, ...details }]);
 });
 
 it.each([

@@ -19,7 +19,7 @@ describe('the end of an attempt', () => {
     harness.setJob('job1');
     harness.run('job1');
     finishAll(harness, 'job1', 'success', 'hello\n');
-    const [record] = harness.executions('job1');
+    const [record] = harness.attemptsOfJob('job1');
     expect(record).toMatchObject({ state: { result: 'success' }, outputBytes: 6 });
     expect(record && new TextDecoder().decode(harness.reader.output(record))).toBe('hello\n');
     expect(harness.job('job1')).toMatchObject({ successCount: 1, errorCount: 0, status: 'success', openRuns: 0 });
@@ -80,7 +80,7 @@ describe('the end of a run whose job was deleted', () => {
       if (record !== undefined) harness.finish(record, outcome);
     }
     expect(records[0] && outcomeOf(harness, records[0])).toBe(expected);
-    expect(harness.executions('job1')).toEqual([]);
+    expect(harness.attemptsOfJob('job1')).toEqual([]);
     expect(harness.reader.list('runs')).toEqual([]);
   });
 });

@@ -27,11 +27,11 @@ const prune = (harness: StateHarness, names: readonly string[], endedBeforeMs: n
     })),
   });
 
-const kept = (harness: StateHarness, name: string): number => harness.executions(name).length;
+const kept = (harness: StateHarness, name: string): number => harness.attemptsOfJob(name).length;
 
 /** Returns the number of stored attempts that have an output. */
 const outputs = (harness: StateHarness, name: string): number =>
-  harness.executions(name).filter((record) => harness.reader.output(record).length > 0).length;
+  harness.attemptsOfJob(name).filter((record) => harness.reader.output(record).length > 0).length;
 
 describe('attempt history', () => {
   it('retains the number of attempts set in the job, which may be lower or higher than the default', () => {
@@ -57,9 +57,9 @@ describe('attempt history', () => {
     }
     const dropsByRound = Array.from({ length: 4 }, () =>
       names.flatMap((name) => {
-        const before = harness.executions(name);
+        const before = harness.attemptsOfJob(name);
         fill(harness, name, 1);
-        const after = harness.executions(name);
+        const after = harness.attemptsOfJob(name);
         if (after.length > before.length) return [];
         expect([after[0], after.length, outputs(harness, name)]).toEqual([before[4], 40, 40]);
         return [name];
@@ -110,7 +110,7 @@ describe('attempt history', () => {
     harness.finish(second, 'failed');
     expect(harness.changesOf('attemptEnded').at(-1)?.hasSurplus).toBe(true);
     prune(harness, ['a']);
-    expect(harness.executions('a').map(({ state }) => state.result)).toEqual(Array(4).fill('running'));
+    expect(harness.attemptsOfJob('a').map(({ state }) => state.result)).toEqual(Array(4).fill('running'));
     expect(harness.job('a')).toMatchObject({ attemptsKept: 4, attemptsRunning: 4, errorCount: 1 });
   });
 
@@ -122,14 +122,14 @@ describe('attempt history', () => {
     fill(harness, 'a', 10);
     if (slow === undefined) throw new Error('an execution should be running');
     harness.finish(
-      { ...slow, startedAtNs: harness.executions('a').at(-1)?.startedAtNs ?? slow.startedAtNs },
+      { ...slow, startedAtNs: harness.attemptsOfJob('a').at(-1)?.startedAtNs ?? slow.startedAtNs },
       'success',
     );
     prune(harness, ['a'], T0 + 5_000);
     // The runs of the first 4 seconds ended before the limit. The slow run is the oldest, but it ended in the tenth
     // second.
     expect(kept(harness, 'a')).toBe(7);
-    expect(harness.executions('a')[0]?.stamp).toBe(slow.stamp);
+    expect(harness.attemptsOfJob('a')[0]?.stamp).toBe(slow.stamp);
     expect(outputs(harness, 'a')).toBe(6);
     expect(harness.job('a')).toMatchObject({ attemptsKept: 7, successCount: 11, status: 'success' });
   });

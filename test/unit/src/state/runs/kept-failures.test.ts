@@ -13,7 +13,7 @@ it.each([
       state.due('poll');
       state.end('poll', outcome);
     }
-    return state.reader.executions(jobName('poll')).filter((one) => one.state.result === 'failed').length;
+    return state.reader.attemptsOfJob(jobName('poll')).filter((one) => one.state.result === 'failed').length;
   };
   state.setJob('poll', fields);
   failuresAfter(12, 'failed');

@@ -149,7 +149,7 @@ describe('a node that returns with a lost attempt', () => {
     const { job, stamp, node } = attempt;
     world.state.apply({ type: 'noteRunning', nowMs: world.state.nowMs, items: [{ job, stamp, node }] });
     expect(world.ask('GET', '/v1/jobs/p/why').answer).toContain('is still running it');
-    expect([stop(), world.state.executions('p')[0]?.stop]).toEqual([202, 'request']);
+    expect([stop(), world.state.attemptsOfJob('p')[0]?.stop]).toEqual([202, 'request']);
   });
 });
 
@@ -173,11 +173,11 @@ describe('an application that reports a result', () => {
     [5, 6],
   ])('is not called for ever if it never does: with %i retries, %i calls', (retries, calls) => {
     const { world } = called({ on_lost: 'rerun', retries });
-    while (world.running('p').length > 0 && world.state.executions('p').length < 20) {
+    while (world.running('p').length > 0 && world.state.attemptsOfJob('p').length < 20) {
       finish(world, attemptOf(world, 'p'), 'success', { resultWithinMs: HOUR });
       world.pass(2 * HOUR);
     }
-    expect([world.state.executions('p').length, world.notDone('p'), world.problems.length]).toEqual([
+    expect([world.state.attemptsOfJob('p').length, world.notDone('p'), world.problems.length]).toEqual([
       calls,
       ['lost'],
       1,

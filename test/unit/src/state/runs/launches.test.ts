@@ -71,7 +71,7 @@ describe('manual runs', () => {
     expect(harness.run('off')).toMatchObject({ type: 'refused', code: 'job_disabled' });
     harness.setJob('job1');
     expect(harness.run('job1', [])).toMatchObject({ type: 'refused', code: 'no_targets' });
-    expect(harness.executions('job1')).toHaveLength(0);
+    expect(harness.attemptsOfJob('job1')).toHaveLength(0);
     const note = { kind: 'skipped', reason: { ...because('no_targets', 'job1'), request: 'manual' } };
     expect(harness.reader.notes(jobName('job1'))).toMatchObject([note]);
     // Older servers proposed this command even if there was no node. It must have the same effect as on those servers.
@@ -106,9 +106,9 @@ describe('manual runs', () => {
     const first = harness.apply(command, origin);
     harness.restart();
     expect(harness.apply(command, origin)).toEqual(first);
-    expect(harness.executions('job1')).toHaveLength(1);
+    expect(harness.attemptsOfJob('job1')).toHaveLength(1);
     harness.apply(command, { ...origin, epoch: 8 });
-    expect(harness.executions('job1')).toHaveLength(2);
+    expect(harness.attemptsOfJob('job1')).toHaveLength(2);
   });
 });
 
@@ -125,7 +125,7 @@ describe('the default retention', () => {
       harness.finish(record, 'success', 'out');
     }
     harness.apply({ type: 'prune', items: [{ job: unfinished.job, endedBeforeMs: null }] });
-    const kept = harness.executions('job1');
+    const kept = harness.attemptsOfJob('job1');
     expect(kept).toHaveLength(runLimits.attemptsPerJob);
     expect(kept[0]?.stamp).toBe(unfinished.stamp);
     expect(harness.job('job1').attemptsKept).toBe(runLimits.attemptsPerJob);

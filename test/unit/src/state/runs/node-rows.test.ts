@@ -93,7 +93,7 @@ it("retention keeps each node's latest attempt and latest failure, and little el
   for (const _ of [1, 2, 3]) run(state, hosts, () => null);
   run(state, hosts.slice(0, 11), () => null);
   state.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
-  const kept = state.executions(job);
+  const kept = state.attemptsOfJob(job);
   expect(new Set(kept.map(({ node }) => node)).size).toBe(300);
   expect(kept.filter(({ state: { result } }) => result === 'failed')).toHaveLength(1);
   expect(kept.length).toBeLessThan(320);

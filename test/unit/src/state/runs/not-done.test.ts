@@ -123,7 +123,7 @@ describe('a child that is still running when its parent succeeds', () => {
       world.end();
     }
     world.drain('deploy');
-    const parentOf = (job: string) => world.state.executions(job).at(-1);
+    const parentOf = (job: string) => world.state.attemptsOfJob(job).at(-1);
     expect(parentOf('deploy')?.startedBy?.parents?.[0]?.runStamp).toBe(parentOf('a')?.runStamp);
     expect([world.notDone('deploy'), world.problems]).toEqual([[], []]);
   });

@@ -22,7 +22,7 @@ it('never forgets that the Job of a running attempt was created, and stores no p
   expect(state.running('sync')[0]?.progress).toEqual({ ...noProgress, isCreated: true, waitingFor: 'the API server' });
   state.finish(record, 'success');
   note({ waitingFor: 'nothing' });
-  expect(state.executions('sync')[0]?.progress).toBeUndefined();
+  expect(state.attemptsOfJob('sync')[0]?.progress).toBeUndefined();
   expect(state.changesOf('attemptWaiting')).toMatchObject([{ job: 'sync', reason: 'the API server' }]);
 });
 

@@ -164,7 +164,7 @@ describe('a cycle is owed like the delivery that has begun it', () => {
     state.pause('book');
     payThree();
     state.pass(21 * DAY_MS);
-    expect([state.workOff(), state.executions('pay').length]).toEqual([[], 3]);
+    expect([state.workOff(), state.attemptsOfJob('pay').length]).toEqual([[], 3]);
     state.resume('book');
     expect([state.workOff(), state.listed, state.job('book').heldDeliveries]).toEqual([all, [], 0]);
   });
@@ -568,7 +568,7 @@ describe('with latest_only, a run that has failed on the only node that was ther
 });
 
 describe('a lost attempt', () => {
-  const report = (outcome: AttemptResult): unknown => state.finish(state.executions('j')[0]!, outcome, 'disk full');
+  const report = (outcome: AttemptResult): unknown => state.finish(state.attemptsOfJob('j')[0]!, outcome, 'disk full');
   beforeEach(() => {
     state.setJob('j', { retries: 2 });
     state.setJob('child', childOf('j'));
@@ -585,7 +585,7 @@ describe('a lost attempt', () => {
     report('failed');
     expect(state.reader.list('affectedJobs').map(({ latest }) => latest?.run.state)).toContain('failed');
     expect([state.workOff(), state.listed, openProblems(state.reader)]).toEqual([['j 1@a', 'child 1@a'], [], []]);
-    expect(state.executions('j').map(({ attempt }) => attempt)).toEqual([1, 2]);
+    expect(state.attemptsOfJob('j').map(({ attempt }) => attempt)).toEqual([1, 2]);
   });
 
   it.each(['its work was dismissed', 'a later run has started'])('is not retried if %s', (cause) => {

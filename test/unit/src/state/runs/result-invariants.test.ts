@@ -14,7 +14,7 @@ it('the simulation accepts the stored result of a failed run whose first attempt
   ];
   for (const command of [...commands, 'launch job1 +20s', 'finish job1 success', 'prune job1']) script.play(command);
   const tally = new Tally();
-  expect(script.harness.executions('job1')).toMatchObject([
+  expect(script.harness.attemptsOfJob('job1')).toMatchObject([
     { attempt: 2, state: { result: 'failed' } },
     { state: { result: 'success' } },
   ]);

@@ -44,7 +44,7 @@ it.each([true, false])(
       for (const record of state.running('a')) state.finish(record, 'success');
       state.assignAll();
     }
-    const runs = state.executions('a').map((run) => [run.scheduledAtMs, run.input?.params.day]);
+    const runs = state.attemptsOfJob('a').map((run) => [run.scheduledAtMs, run.input?.params.day]);
     expect(runs).toEqual(dueTimes.map((dueMs, at) => [dueMs, ownParams[at]?.day ?? 'common']));
   },
 );

@@ -53,7 +53,7 @@ class World extends StateHarness {
     // Ten attempts don't fit into the record of their run.
     const nodes = Array.from({ length: [1, 1, 2, 0, 10][number % 5] ?? 1 }, (_, at) => `n${at}`);
     const one = (outcome: AttemptStateName): readonly AttemptRecord[] => {
-      const records = this.executions(name).filter((record) => record.state.result === outcome);
+      const records = this.attemptsOfJob(name).filter((record) => record.state.result === outcome);
       return number % 2 === 0 ? records : records.slice(-1);
     };
     switch (action) {
@@ -129,7 +129,7 @@ it('the timeline lists exactly the stored runs, after any commands in batches of
       expect(stored).toEqual(expected);
       world.reader.eachJob(({ name, quarantine, openRuns, attemptsKept }) => {
         const open = world.reader.runs(name).filter(({ result }) => result === null);
-        expect([quarantine, openRuns, attemptsKept]).toEqual([null, open.length, world.executions(name).length]);
+        expect([quarantine, openRuns, attemptsKept]).toEqual([null, open.length, world.attemptsOfJob(name).length]);
       });
       const batched = new StateReader(applyInBatches(world.commands, size));
       expect(readTimeline(batched)).toEqual({ stored, expected });

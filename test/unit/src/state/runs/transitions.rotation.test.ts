@@ -72,7 +72,7 @@ class Call {
   }
 
   get state(): AttemptState | undefined {
-    return this.#api.state.executions('p').find(({ stamp }) => stamp === this.#attempt.stamp)?.state;
+    return this.#api.state.attemptsOfJob('p').find(({ stamp }) => stamp === this.#attempt.stamp)?.state;
   }
 
   #launch(): AttemptRecord {

@@ -27,9 +27,9 @@ describe('the planned load', () => {
     const load = new PlannedLoad(8);
     load.add(chain([[1, 1]], 2.5 * minute, 3 * minute));
     load.add(chain([[2, 1]], 15_000));
-    expect([...load.expected().executions]).toEqual([0, 1, 1.25, 1, 1, 1, 0.5, 0]);
+    expect([...load.expected().attempts]).toEqual([0, 1, 1.25, 1, 1, 1, 0.5, 0]);
     load.add(chain([[2, 1]], 15_000), -1);
-    expect([...load.expected().executions]).toEqual([0, 1, 1, 1, 1, 1, 0.5, 0]);
+    expect([...load.expected().attempts]).toEqual([0, 1, 1, 1, 1, 1, 0.5, 0]);
   });
 
   it('weights frequent starts by their duration, and counts a job without a known one once', () => {
@@ -37,21 +37,21 @@ describe('the planned load', () => {
     load.add(chain([[0, 6]], 5_000));
     load.add(chain([[1, 6]], 20_000));
     load.add(chain([[2, 6]], 0));
-    expect([...load.expected().executions]).toEqual([0.5, 2, 1]);
+    expect([...load.expected().attempts]).toEqual([0.5, 2, 1]);
   });
 
   it('delays the work that exceeds a pool', () => {
     const load = new PlannedLoad(5);
     for (let at = 0; at < 7; at += 1) load.add(chain([[0, 1]], minute));
-    const { executions, pools } = load.expected(new Map([['db', 2]]));
-    expect([...executions].map(Math.round)).toEqual([2, 2, 2, 1, 0]);
+    const { attempts, pools } = load.expected(new Map([['db', 2]]));
+    expect([...attempts].map(Math.round)).toEqual([2, 2, 2, 1, 0]);
     expect([...(pools.get('db')?.waiting ?? [])]).toEqual([5, 0, 0, 0, 0]);
   });
 
   it('counts a node once, even if it matches the tags of several jobs', () => {
     const nodes: Readonly<Record<string, readonly number[]>> = { batch: [0, 2], eu: [0, 2], gpu: [0] };
     const places = new Map(Object.keys(nodes).map((place) => [place, Float64Array.of(5, 0.25)]));
-    const load = { executions: Float64Array.of(15, 0.75), places, pools: new Map() };
+    const load = { attempts: Float64Array.of(15, 0.75), places, pools: new Map() };
     expect(busyNodes(load, (place) => nodes[place] ?? [])).toEqual({ matching: 2, busy: Float64Array.of(2, 0.75) });
   });
 
@@ -63,7 +63,7 @@ describe('the planned load', () => {
     expect(moves).toEqual([30, 10, 0]);
     const load = new PlannedLoad(60);
     for (const [at, one] of chains.entries()) load.add(one, 1, moves[at]);
-    const peak = Math.max(...load.expected().executions.map((active, at) => active + (others[at] ?? 0)));
+    const peak = Math.max(...load.expected().attempts.map((active, at) => active + (others[at] ?? 0)));
     expect(peak).toBe(2);
   });
 });

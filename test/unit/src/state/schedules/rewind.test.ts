@@ -102,7 +102,7 @@ describe('after a clock that was ahead is corrected', () => {
     harness.nowMs = later(3_000);
     harness.run('a');
     harness.apply({ type: 'prune', items: [{ job: jobName('a'), endedBeforeMs: later(2_000) }] });
-    expect(harness.executions('a').map(({ startedAtNs }) => startedAtNs)).toEqual(
+    expect(harness.attemptsOfJob('a').map(({ startedAtNs }) => startedAtNs)).toEqual(
       [later(hourMs), later(3_000)].map(wallNsOf),
     );
   });

@@ -33,7 +33,7 @@ it('with placement: parent, each node gets its own values, output and attempt', 
   dumpOn(state, ['db1', 'db2']);
   const parents = new ParentRuns(state.reader);
   expect(uploads(state).map((upload) => parents.of(upload))).toEqual(
-    state.executions('dump').map(({ stamp, node }) => [
+    state.attemptsOfJob('dump').map(({ stamp, node }) => [
       {
         job: 'dump',
         status: 'success',
