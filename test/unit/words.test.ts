@@ -17,7 +17,6 @@ const internalWord = /(?<![-/\w.`{:]|carillon )(?:launch(?:es|ed|ing)?|execution
 const fixedTexts: Readonly<Record<string, RegExp>> = {
   'actors/api/runs/attempt-schemas.ts': /^Execution$/,
   'actors/api/server/events/routes.ts': /^Topics/,
-  'actors/executor/core/journal-writer.ts': /^execution $/,
   'actors/notifier/general-deliveries.ts': /^ execution report$/,
   'src/cli/program/help.ts': /^executions \w+$/,
   'src/cli/runs/events.ts': /^(?:launch|execution) \w+$/,

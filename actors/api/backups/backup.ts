@@ -29,6 +29,7 @@ import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import { backupLimits } from '../../../src/state/backups/limits.ts';
 import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
+import { withEnding } from '../../../src/state/conversion/previous-endings.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobOrInstanceName, validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
@@ -371,7 +372,8 @@ export class BackupRestore {
       case 'job':
         return this.#jobItem(record, header);
       case 'execution':
-        if (record.record.state.result !== 'running') return this.#compressed(record);
+        if (record.record.state.result !== 'running')
+          return this.#compressed({ ...record, record: withEnding(record.record, record.output) });
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
         return this.#gaps.addWork(record);
@@ -503,11 +505,8 @@ function readSome(frames: Generator<Frame>): BackupRecord[] | null {
  */
 function lost(record: AttemptRecord, { createdAtMs }: BackupHeader): ImportItem {
   const finishedAtNs = wallNsOf(createdAtMs);
-  return {
-    type: 'execution',
-    record: { ...record, state: plainStates.lost, finishedAtNs, wiped: false },
-    output: lostOutput,
-  };
+  const ended = { ...record, state: plainStates.lost, finishedAtNs, wiped: false };
+  return { type: 'execution', record: withEnding(ended, lostOutput), output: lostOutput };
 }
 
 /**

@@ -2,7 +2,6 @@ import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
-import { withEnding } from '../conversion/previous-endings.ts';
 import { upgradeWebhook } from '../conversion/previous-webhooks.ts';
 import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
@@ -263,7 +262,7 @@ function importAttempt(ledger: Ledger, { record, output }: Item<'execution'>): b
     shortOutput: __,
     ...restored
   } = { ...record, outputBytes: plainLengthOf({ ...record, output }) };
-  const attempt = withEnding(runs, runs.withOutput(restored, output));
+  const attempt = runs.withOutput(restored, output);
   const run = runs.get(record);
   if (run === undefined) storeConvertedRun(runs, [attempt]);
   else addConvertedAttempt(runs, run, attempt);

@@ -7,7 +7,7 @@ import { noRetry } from '../runs/launch/launch-rules.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { dropUnplaced } from '../runs/waiting/apply-assign.ts';
 
-const loss = 'it was launched by an earlier release, shortly before an upgrade';
+const loss = 'it was assigned by an earlier release, shortly before an upgrade';
 const ending = plainEnding({ code: 'lost', value: loss }, `attempt lost: ${loss}`);
 const output = new TextEncoder().encode(`${ending.error}\n`);
 

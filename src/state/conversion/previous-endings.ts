@@ -7,7 +7,6 @@ import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import type { Ending, WayOfEnding } from '../runs/attempts/endings.ts';
 import type { AttemptRecord } from '../runs/records.ts';
 import { hasSucceeded } from '../runs/results/run-results.ts';
-import type { RunLedger } from '../runs/storage/run-ledger.ts';
 
 /* Nodes of releases before 0.8 only describe the end of an attempt in its output. These are their texts. */
 
@@ -20,9 +19,9 @@ const decoder = new TextDecoder();
 const lacksEnding = (attempt: AttemptRecord): boolean =>
   attempt.ending === undefined && attempt.state.result !== 'running' && !hasSucceeded(attempt);
 
-/** Adds the ending to a failed attempt that has none. Its output must already be stored. */
-export const withEnding = (runs: RunLedger, attempt: AttemptRecord): AttemptRecord =>
-  lacksEnding(attempt) ? { ...attempt, ending: readEnding(attempt, runs.output(attempt)) } : attempt;
+/** Adds the ending to a failed attempt that has none. A restore does this before it proposes the attempt. */
+export const withEnding = <Attempt extends AttemptRecord>(attempt: Attempt, output: Uint8Array): Attempt =>
+  lacksEnding(attempt) ? { ...attempt, ending: readEnding(attempt, output) } : attempt;
 
 /** Does this for the stored attempts of a job. Returns the number of attempts that it has read. */
 export function storeEndings(ledger: Ledger, name: JobName): number {
@@ -30,7 +29,8 @@ export function storeEndings(ledger: Ledger, name: JobName): number {
   // Reading the attempts of all jobs would delay each upgrade.
   if (job === undefined || (job.errorCount === 0 && job.lastError === null)) return 0;
   const { runs } = ledger;
-  for (const attempt of runs.attemptsOfJob(name).filter(lacksEnding)) runs.putAttempt(withEnding(runs, attempt));
+  for (const attempt of runs.attemptsOfJob(name).filter(lacksEnding))
+    runs.putAttempt(withEnding(attempt, runs.output(attempt)));
   return job.attemptsKept;
 }
 
