@@ -99,6 +99,7 @@ const createProcessCommand = (
   startedAtNs: finished.startedAtNs,
   finishedAtNs: finished.finishedAtNs,
   output: finished.output,
+  ending: finished.ending,
   processors: start.processors ?? {},
   answerTo,
   ...(finished.droppedBytes === 0 ? {} : { droppedBytes: finished.droppedBytes }),
@@ -449,7 +450,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
             record,
             pool ?? null,
             {
-              execution: (name, stamp, node) => this.#reader.execution(name, attemptIdOf(stamp, node)),
+              attempt: (name, stamp, node) => this.#reader.attempt(name, attemptIdOf(stamp, node)),
               get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
             },
             this.#reader,

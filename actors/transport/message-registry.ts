@@ -190,7 +190,7 @@ const handedMessage = variants<HandedMessage>({
         output: text(),
         droppedBytes: optional(count()),
         measured: optional(measurements),
-        executions: listOf(struct(runState)),
+        attempts: listOf(struct(runState)),
         stop: later(nullable(stopReason)),
         cause: later(oneOf(...causes)),
         startedBy: later(startedBy),
@@ -356,6 +356,7 @@ export const messageRows: readonly MessageRow[] = [
     startedAtNs: long(),
     finishedAtNs: long(),
     droppedBytes: optional(count()),
+    ending: later(ending),
   }),
   toDispatcher(51, 'processed', { id: text(), output: bytes, failedProcessor: optional(text()) }),
 

@@ -20,7 +20,7 @@ export interface NotifiedAttempt
   /** Whether the attempt was recorded as lost before its node reported that it has succeeded. */
   readonly isCorrected?: boolean;
   /** All stored attempts of the same run, including this one. */
-  readonly executions: readonly Pick<NotifiedAttempt, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+  readonly attempts: readonly Pick<NotifiedAttempt, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
 }
 
 type TellTime = (phrase: (times: LocalTimes) => string) => string;
@@ -91,4 +91,16 @@ export interface JobList {
    */
   readonly page?: string;
   readonly pages?: readonly string[];
+}
+
+/** Returns the output of the job itself, without the error with which the output of a failed attempt begins. */
+export function ownOutputOf({
+  output,
+  outcome,
+  ending,
+}: Pick<NotifiedAttempt, 'outcome' | 'output' | 'ending'>): string {
+  const error = outcome === 'success' ? '' : (ending?.error ?? '');
+  if (error === '' || !output.startsWith(error)) return output;
+  const errorEnd = output.indexOf('\n', error.length);
+  return errorEnd < 0 ? '' : output.slice(errorEnd + 1);
 }

@@ -17,7 +17,6 @@ const internalWord = /(?<![-/\w.`{:]|carillon )(?:launch(?:es|ed|ing)?|execution
 const fixedTexts: Readonly<Record<string, RegExp>> = {
   'actors/api/runs/attempt-schemas.ts': /^Execution$/,
   'actors/api/server/events/routes.ts': /^Topics/,
-  'actors/executor/core/journal-writer.ts': /^execution $/,
   'actors/notifier/general-deliveries.ts': /^ execution report$/,
   'src/cli/program/help.ts': /^executions \w+$/,
   'src/cli/runs/events.ts': /^(?:launch|execution) \w+$/,
@@ -25,7 +24,6 @@ const fixedTexts: Readonly<Record<string, RegExp>> = {
   'src/executors/plugins/dkron/processor.ts': /^Execution$/,
   'src/executors/shell/attempt.ts': /^execution time exceeding/,
   'src/notifications/notifications.ts': /^\nExecution group: $/,
-  'src/state/conversion/abandon-runs.ts': /^execution lost: /,
   'src/state/conversion/previous-reasons.ts': /./,
   'src/state/machine/ledger.ts': /^more executions run/,
   'src/state/outputs/outputs.ts': /^grpc: /,

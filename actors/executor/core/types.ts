@@ -102,7 +102,7 @@ export interface AdoptedAttempt extends Pick<AttemptStart, 'id' | 'stamp' | 'cau
 interface KeptEnding {
   readonly finishedAtNs: WallNs;
   readonly isRevoked: boolean;
-  /** Who has told it to end while it was still running. Keepers of release 0.10 don't report this. */
+  /** Who has told it to end while it was still running. A stored result may lack this. */
   readonly stoppedBy?: 'nobody' | 'node' | 'keeper' | undefined;
 }
 
@@ -116,7 +116,7 @@ export interface EndedInput {
 
 export type WorkerInput =
   /** Must be the first input. */
-  | { readonly type: 'adopt'; readonly executions: readonly AdoptedAttempt[] }
+  | { readonly type: 'adopt'; readonly attempts: readonly AdoptedAttempt[] }
   /** The attempt runs in a keeper, so a handover doesn't wait for it. */
   | { readonly type: 'kept'; readonly id: AttemptId }
   /** The keeper of the attempt has died, and the processes of the attempt have been killed. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
+import { fieldOf, parseOrNull, textIn } from '../../encoding/json-object.ts';
 import type { ContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import { interpreterOf } from '../../state/jobs/definition/script-config.ts';
 import type { AttemptRequest } from '../../state/jobs/executors.ts';
@@ -243,24 +244,8 @@ const authorization = ({ user, password }: Login, registry: string): string =>
     .replaceAll('+', '-')
     .replaceAll('/', '_');
 
-const fieldOf = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null ? Object.getOwnPropertyDescriptor(value, name)?.value : undefined;
-
-function textIn(value: unknown, name: string): string {
-  const text = fieldOf(value, name);
-  return typeof text === 'string' ? text : '';
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
-}
-
-const messageIn = (text: string): string => textIn(parsed(text), 'message');
-const errorIn = (line: string): string => (line.includes('"error') ? textIn(parsed(line), 'error') : '');
+const messageIn = (text: string): string => textIn(parseOrNull(text), 'message');
+const errorIn = (line: string): string => (line.includes('"error') ? textIn(parseOrNull(line), 'error') : '');
 
 const HEADER_BYTES = 8;
 const LENGTH_AT = 4;
@@ -298,14 +283,14 @@ export class LogFrames {
 }
 
 /** The labels of a container. With them, a node finds its own containers after a restart. */
-export const labels = { node: 'carillon.node', execution: 'carillon.execution', job: 'carillon.job' } as const;
+export const labels = { node: 'carillon.node', attempt: 'carillon.execution', job: 'carillon.job' } as const;
 
 /**
  * The name of a container. It shows in `docker ps` which attempt the container belongs to. Characters that are not
  * allowed in container names are replaced.
  */
-export const containerName = ({ executionId }: AttemptRequest): string =>
-  `carillon-${executionId.replace(/[^\w.-]/g, '_')}`;
+export const containerName = ({ executionId: attemptId }: AttemptRequest): string =>
+  `carillon-${attemptId.replace(/[^\w.-]/g, '_')}`;
 
 /** The name of a job's script in the root folder of its container. */
 export const scriptNameOf = ({ jobName, config }: AttemptRequest): string =>
@@ -314,7 +299,7 @@ export const scriptNameOf = ({ jobName, config }: AttemptRequest): string =>
 /** The body of `POST /containers/create` in the Docker API. */
 export function containerBody(config: ContainerConfig, request: AttemptRequest, nodeKey: string): unknown {
   const { mounts, network, memoryBytes, nanoCpus } = config;
-  const { executionId, jobName } = request;
+  const { executionId: attemptId, jobName } = request;
   const scriptPath = config.script === null ? [] : [`/${scriptNameOf(request)}`];
   return {
     Image: config.image,
@@ -325,7 +310,7 @@ export function containerBody(config: ContainerConfig, request: AttemptRequest, 
     Env: [...jobEnvironment(new Map(), request, '')].map((entry) => entry.join('=')),
     WorkingDir: config.workingDirectory,
     User: config.user,
-    Labels: { [labels.node]: nodeKey, [labels.execution]: executionId, [labels.job]: jobName },
+    Labels: { [labels.node]: nodeKey, [labels.attempt]: attemptId, [labels.job]: jobName },
     HostConfig: {
       ...mountsOf(mounts),
       ...(network === '' ? {} : { NetworkMode: network }),

@@ -2,6 +2,7 @@ import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
+import { upgradeWebhook } from '../conversion/previous-webhooks.ts';
 import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { noteSave } from '../jobs/applied-jobs.ts';
@@ -227,7 +228,7 @@ function importNamed(ledger: Ledger, settings: Item<'settings'>): void {
   ): void => {
     for (const value of values) if (table.get(value.name) === undefined) table.put(value.name, value);
   };
-  addMissing(overlay.table('webhooks'), settings.webhooks);
+  addMissing(overlay.table('webhooks'), settings.webhooks?.map(upgradeWebhook));
   addMissing(overlay.table('runSummaries'), settings.runSummaries);
   addMissing(overlay.table('variables'), settings.variables);
   const formerNames = overlay.table('formerNames');
@@ -254,7 +255,7 @@ function importAttempt(ledger: Ledger, { record, output }: Item<'execution'>): b
   const { runs } = ledger;
   const job = ledger.job(record.job);
   if (job === undefined || record.state.result === 'running' || runs.get(record)?.result === null) return false;
-  if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
+  if (runs.attempt(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
   const {
     startedAs: _,

@@ -61,7 +61,7 @@ export const awaited = record({
   job: text<JobName>(),
   dueMs: amount<WallMs>(),
   /** The attempt with this ID. */
-  execution: later(text<AttemptId>()),
+  attemptId: later(text<AttemptId>()),
   /** The wait of a job for its other parents. */
   isJoin: later(flag),
 });
@@ -102,11 +102,3 @@ export const deliveryTotals = record({
   releasedRun: long<Stamp>(),
 });
 export type DeliveryTotals = Static<typeof deliveryTotals>;
-
-/** A delivery as release 0.8 has stored it. `runStamp` is 0 if it arrived during a pause. */
-export const previousDelivery = record({
-  id: text(),
-  keys: listOf(text()),
-  runStamp: long<Stamp>(),
-  bodyBytes: count(),
-});

@@ -4,8 +4,7 @@ import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
-import type { Ending } from '../runs/attempts/endings.ts';
-import { plainEnding } from '../runs/attempts/endings.ts';
+import { unknownEnding } from '../runs/attempts/endings.ts';
 import { hostOf } from '../runs/calls/hosts.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
@@ -58,31 +57,27 @@ export const noEvidence = {
   reason: null,
 } as const;
 
-const noEnding = plainEnding({ code: 'error', value: '' });
-
 /** Number of further nodes whose errors are stored with a failed run. */
 export const NAMED_NODES = 10;
 
-type RunReads = Pick<RunLedger, 'output' | 'attemptsOfRun'>;
-
-function endingOf(runs: RunReads, attempt: AttemptRecord): Ending | null {
-  const outputPart = (one: AttemptRecord, start: number, end?: number) => runs.output(one).subarray(start, end);
-  return readFailure({ outputPart }, attempt);
-}
-
 /** `job`: the job whose problem this is. For an instance, it isn't the job of the attempt. */
-export function failureOfAttempt(runs: RunReads, job: JobName, attempt: AttemptRecord) {
-  const ending = endingOf(runs, attempt) ?? noEnding;
+export function failureOfAttempt(job: JobName, attempt: AttemptRecord) {
+  const ending = readFailure(attempt) ?? unknownEnding;
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
 
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
-export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
+export function troubleOfFailure(
+  runs: Pick<RunLedger, 'attemptsOfRun'>,
+  run: Run,
+  filed?: ProblemCause,
+  job = run.job,
+): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
-  const executions = runs.attemptsOfRun(run);
-  const attempts = lastAttempts(executions);
+  const allAttempts = runs.attemptsOfRun(run);
+  const attempts = lastAttempts(allAttempts);
   const unsuccessful = attempts.filter((one) => !hasSucceeded(one) && one.state.result !== 'running');
-  const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(runs, job, one).cause;
+  const causeOfAttempt = (one: AttemptRecord): ProblemCause => failureOfAttempt(job, one).cause;
   const own = unsuccessful.filter(({ stop }) => stop === null);
   const typical = filed && own.findLast((one) => groupOf(causeOfAttempt(one)) === groupOf(filed));
   // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
@@ -92,9 +87,9 @@ export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause,
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
-  const sinceMs = executions[0] === undefined ? atMs : wallMsOf(executions[0].startedAtNs);
-  const failure = last && endingOf(runs, last);
-  const ending = failure ?? noEnding;
+  const sinceMs = allAttempts[0] === undefined ? atMs : wallMsOf(allAttempts[0].startedAtNs);
+  const failure = last && readFailure(last);
+  const ending = failure ?? unknownEnding;
   const { code, value, error, line, context } = ending;
   const { node = nodeName(''), attempt = 0 } = last ?? {};
   const cause =
@@ -103,9 +98,9 @@ export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause,
       : causeOfFailure(job, node, ending);
   const others = unsuccessful.filter((one) => one !== last);
   const named = others.slice(0, NAMED_NODES).map((one) => ({ node: one.node, cause: causeOfAttempt(one) }));
-  const execution = last === undefined ? '' : attemptIdOf(last.stamp, node);
+  const attemptId = last === undefined ? '' : attemptIdOf(last.stamp, node);
   const evidence: RunEvidence = {
-    run: { state, runStamp, dueMs, atMs, count: 1, execution },
+    run: { state, runStamp, dueMs, atMs, count: 1, attemptId },
     node,
     attempt,
     startedMs: last === undefined ? atMs : wallMsOf(last.startedAtNs),
@@ -136,7 +131,7 @@ export function withClosing(trouble: Trouble, { closing }: Run): Trouble {
 }
 
 export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: RunNote): Trouble {
-  const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, execution: '' } as const;
+  const run = { state: 'missed', runStamp: stamp(0n), dueMs: fromMs, atMs: toMs, count, attemptId: '' } as const;
   const evidence = { ...noEvidence, run, startedMs: fromMs, reason };
   return { cause: causeOfMiss(job, reason), evidence, sinceMs: fromMs };
 }
@@ -181,7 +176,7 @@ export function findLateStart(runs: RunLedger, run: Run): AttemptRecord | undefi
 export function troubleOfLateStart(job: JobRecord, run: Run, first: AttemptRecord): Trouble {
   const { runStamp, waitedFor = 'node' } = run;
   const dueMs = releasedMsOf(run);
-  const [atMs, execution] = [wallMsOf(first.startedAtNs), attemptIdOf(first.stamp, first.node)];
+  const [atMs, attemptId] = [wallMsOf(first.startedAtNs), attemptIdOf(first.stamp, first.node)];
   const causes = {
     launch: causeOf('no_server'),
     pool: causeOf('full_pool', { pool: job.pool ?? '' }),
@@ -192,7 +187,7 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: AttemptRecor
   };
   const isOwn = waitedFor === 'queue' || waitedFor === 'replace' || waitedFor === 'job';
   const cause = isOwn ? causeOf('earlier_runs', { job: job.name }) : causes[waitedFor];
-  const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, execution };
+  const late: AffectedRun = { state: 'late', runStamp, dueMs, atMs, count: 1, attemptId };
   return {
     cause,
     evidence: { ...noEvidence, run: late, node: first.node, attempt: 1, startedMs: atMs, cause },

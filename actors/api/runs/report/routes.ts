@@ -132,7 +132,7 @@ function sumOf(steps: readonly StepTotals[]): StepTotals {
 }
 
 const jobJson = (
-  { job, owner, result, firstMs, lastMs, runs, recoveredMs, execution }: GroupedJob,
+  { job, owner, result, firstMs, lastMs, runs, recoveredMs, attemptId }: GroupedJob,
   { running, disabled }: JobStates,
 ) => ({
   job,
@@ -143,7 +143,7 @@ const jobJson = (
   runs,
   running: running.has(job),
   disabled: disabled.has(job),
-  execution: execution ?? undefined,
+  execution: attemptId ?? undefined,
   recovered_at: recoveredMs === null ? undefined : timeOf(recoveredMs),
 });
 
@@ -249,7 +249,7 @@ function* runsJson(
       node: record.node || undefined,
       params: withDates(record).input?.params,
       duration_ms: durationMs(record),
-      ...failureJson(state, record),
+      ...failureJson(record),
     };
     const requested = record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null;
     const text = status === 'stopped' && record?.stoppedBy !== undefined ? `stopped by ${record.stoppedBy}` : reason;

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { type LoadedConfig, loadConfig } from '../../../../src/config/load.ts';
-import { tokensOnly } from '../../../../src/config/login.ts';
 import { reloadConfig } from '../../../../src/config/reload.ts';
 import { ConfigError } from '../../../../src/config/values.ts';
 import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
-import { type FakeMachine, fakeConfigHost, given } from '../../../support/fakes/config-host.ts';
+import { type FakeMachine, fakeConfigHost, given, tokensOnly } from '../../../support/fakes/config-host.ts';
 
 type Flags = Readonly<Record<string, string | readonly string[]>>;
 
@@ -529,7 +528,7 @@ describe("Dkron's settings for repeated starts", () => {
 
 describe('the inbound address', () => {
   const machine: FakeMachine = {
-    addresses: [{ interfaceName: 'eth0', address: '10.0.0.7', family: 4, loopback: false }],
+    addresses: [{ interfaceName: 'eth0', address: '10.0.0.7', family: 4 }],
   };
 
   it.each<readonly [Flags, string]>([
