@@ -184,7 +184,8 @@ describe('tasks of users', needsBrowser, () => {
       await page.getByRole('heading', { name: 'No jobs yet' }).waitFor();
       await page.getByRole('link', { name: 'Activity' }).click();
       await page.getByRole('button', { name: `Undo ${names.length} jobs deleted` }).click();
-      await page.getByText('Undone', { exact: true }).waitFor();
+      const deletion = page.getByRole('listitem').filter({ hasText: `${names.length} jobs deleted` });
+      await deletion.getByText('Undone', { exact: true }).waitFor();
       await expect.poll(jobs).toHaveLength(names.length);
       await page.goto('/ui/settings/audit');
       await page.getByLabel('Search the activity').fill('oli deleted');
