@@ -26,7 +26,7 @@ import {
   redirectTarget,
   textError,
 } from './server/answers.ts';
-import { Call, messageOf } from './server/call.ts';
+import { Call, messageOf, type PartHandler } from './server/call.ts';
 import { headerText, sentenceOf } from './server/errors.ts';
 import type {
   BodyRefusal,
@@ -158,11 +158,10 @@ const converting =
 const isInbound = ({ access }: Route): boolean => access === 'inbound';
 
 /** Handles the requests to one address of a node. It does no I/O itself: everything it needs comes from `services`. */
-export class Api implements HttpHandler {
+export class Api implements HttpHandler, PartHandler {
   readonly #services: Services;
   readonly #address: ServedAddress;
   readonly #router: Router;
-  readonly #handlePart = (part: Exchange): void => this.handle(part);
 
   /** The `inbound` address only serves the inbound routes, and says whether the server is ready. */
   constructor(services: Services, address: ServedAddress = 'api', all: readonly Route[] = routes) {
@@ -181,6 +180,10 @@ export class Api implements HttpHandler {
 
   isBodyCut(method: string, target: string): boolean {
     return this.#routeOf(method, target)?.isBodyCut === true;
+  }
+
+  isBatchable(method: string, target: string): boolean {
+    return this.#routeOf(method, target)?.isBatchable === true;
   }
 
   findJobUrl(method: string, target: string): string | null {
@@ -300,7 +303,7 @@ export class Api implements HttpHandler {
       return;
     }
     const describe = (failure: Failure): string => messageOf(failure, this.#services.cluster);
-    const call = new Call(exchange, query, [], null, describe, this.#handlePart);
+    const call = new Call(exchange, query, [], null, describe, this);
     route.serve(call, parameters, this.#services);
   }
 
@@ -335,14 +338,7 @@ export class Api implements HttpHandler {
       const headers = route.hasNodeHeader ? this.#groupHeaders() : [];
       const caller = admission.value;
       const describe = (failure: Failure): string => this.#describe(failure, parameters[0] ?? '', caller);
-      const call = new Call(
-        this.#exchangeOf(exchange, route, caller),
-        query,
-        headers,
-        caller,
-        describe,
-        this.#handlePart,
-      );
+      const call = new Call(this.#exchangeOf(exchange, route, caller), query, headers, caller, describe, this);
       const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
       this.#withDeadline(route, call, serve);
     }

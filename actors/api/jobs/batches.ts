@@ -19,9 +19,6 @@ const batchedRequest = objectOf({
 });
 type Group = readonly ValueOf<typeof batchedRequest>[];
 
-/** These routes always send their whole response at once. */
-const batchable = /^(?:POST \/v1\/jobs(?:\/[^/?]+\/changes\/[^/?]+\/undo)?|DELETE \/v1\/jobs\/[^/?]+)(?:\?|$)/;
-
 const sendBatch = route('POST /v1/job-batches', {
   id: 'sendJobBatch',
   summary:
@@ -46,7 +43,7 @@ const sendBatch = route('POST /v1/job-batches', {
   handle({ body: { groups }, call }, { after }: Pick<Services, 'after'>) {
     if (groups.some(({ length }) => length === 0 || length > jobLimits.requestsPerGroup))
       reject('groups', `each group must have 1 to ${jobLimits.requestsPerGroup} requests`);
-    if (groups.flat().some(({ method, path }) => !batchable.test(`${method} ${path}`)))
+    if (groups.flat().some(({ method, path }) => !call.canPerform(method, path)))
       reject('groups', 'a batch can only save a job, delete it, or undo one of its changes');
     return () => performGroups(call, groups, after);
   },

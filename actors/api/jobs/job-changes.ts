@@ -309,6 +309,7 @@ export function findRestored(services: Pick<Services, 'state'>, path: ChangeInpu
 const undoChange = route('POST /v1/jobs/:job/changes/:change/undo', {
   ...changed,
   id: 'undoJobChange',
+  isBatchable: true,
   summary: 'Undo a single change, including a deletion. Settings that it did not change are not affected.',
   errors: ['change_not_found', 'change_overwritten', ...changeCodes],
   handle(input, services: Changing) {

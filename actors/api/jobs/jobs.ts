@@ -676,6 +676,7 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   id: 'deleteJob',
   summary: 'Delete a job and its attempts.',
   access: 'operator of the job',
+  isBatchable: true,
   query: {
     stop: { ...flag, description: 'Also stop its running attempts.' },
     pruned: {
@@ -749,7 +750,7 @@ const toggleJob = route('POST /v1/jobs/:job/toggle', {
 
 export const jobRoutes = [
   listJobs,
-  route('POST /v1/jobs', { id: 'createOrUpdateJob', ...creating }),
+  route('POST /v1/jobs', { id: 'createOrUpdateJob', ...creating, isBatchable: true }),
   route('PATCH /v1/jobs', { id: 'createOrUpdateJobPatch', ...creating }),
   setJob,
   getJob,

@@ -25,6 +25,12 @@ export function messageOf(
 const noLeaderSentence = (sinceMs: WallMs): string =>
   `There has been no leader since ${secondOf(sinceMs)}: no jobs start, and nothing can be changed, until a majority of the servers responds.`;
 
+/** Serves the parts of a batch. */
+export interface PartHandler {
+  isBatchable(method: string, target: string): boolean;
+  handle(part: Exchange): void;
+}
+
 /** A request, and the methods that respond to it. */
 export class Call {
   readonly request: HttpRequest;
@@ -34,7 +40,7 @@ export class Call {
   readonly #exchange: Exchange;
   readonly #headers: readonly Header[];
   readonly #describe: (failure: Failure) => string;
-  readonly #handle: (part: Exchange) => void;
+  readonly #parts: PartHandler;
   #hasResponded = false;
 
   constructor(
@@ -44,8 +50,7 @@ export class Call {
     caller: Caller | null,
     /** Returns the error message for the user. */
     describe: (failure: Failure) => string,
-    /** Handles a further request. */
-    handle: (part: Exchange) => void,
+    parts: PartHandler,
   ) {
     this.caller = caller;
     this.request = exchange.request;
@@ -53,14 +58,18 @@ export class Call {
     this.#exchange = exchange;
     this.#headers = headers;
     this.#describe = describe;
-    this.#handle = handle;
+    this.#parts = parts;
   }
 
-  /** Handles a part of a batch like a request that the same client has sent. Its route must not stream. */
+  canPerform(method: string, target: string): boolean {
+    return this.#parts.isBatchable(method, target);
+  }
+
+  /** Handles a part of a batch like a request that the same client has sent. */
   perform(request: Omit<HttpRequest, 'headers'>, answer: (answer: HttpAnswer) => void): void {
     const exchange = this.#exchange;
     let isAnswered = false;
-    this.#handle({
+    this.#parts.handle({
       request: { headers: this.request.headers, ...request },
       isInBatch: true,
       answer(given) {

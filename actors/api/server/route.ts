@@ -61,6 +61,8 @@ interface RouteOptions {
   readonly worksWithoutLeader: boolean;
   /** True if the route only exists while the web interface is enabled. */
   readonly isInterface: boolean;
+  /** True if a request can be part of a batch. The route must send its whole response at once. */
+  readonly isBatchable: boolean;
   /** Set if the first parameter of the path is the secret in the URL of a job. */
   readonly jobUrl: JobUrlRules | null;
 }
@@ -315,6 +317,7 @@ export function route<
     needsLatestState: () => method !== 'GET' && options.needsCurrentState !== false,
     worksWithoutLeader: false,
     isInterface: false,
+    isBatchable: false,
     jobUrl: null,
     ...options,
   };
