@@ -339,23 +339,27 @@ export class BackupRestore {
   *#batches(header: BackupHeader): Generator<readonly ImportItem[]> {
     let items: ImportItem[] = [];
     let bytes = 0;
+    let weight = 0;
     for (const frame of new FrameParser().push(this.#bytes)) {
       const item = this.#itemOf(decodeFrame(frame), header);
       if (item === null) continue;
       if (
-        items.length === restoreLimits.maxImportItemsPerCommand ||
+        weight >= restoreLimits.maxImportItemsPerCommand ||
         bytes + frame.body.length > stateMachineLimits.bytesPerProposal
       ) {
         yield items;
         items = [];
         bytes = 0;
+        weight = 0;
       }
       items.push(item);
       bytes += frame.body.length;
+      weight += item.type === 'run' ? 1 / restoreLimits.runsPerImportItem : 1;
       if (item.type !== 'settings' && item.type !== 'audit') continue;
       yield items;
       items = [];
       bytes = 0;
+      weight = 0;
     }
     if (items.length > 0) yield items;
     // One gap can block many children, so each batch has fewer of them.
