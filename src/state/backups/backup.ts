@@ -152,8 +152,10 @@ function frameBytes(kind: number, body: Uint8Array): Uint8Array {
  * file is complete.
  */
 export class FrameParser {
-  /** Received bytes that haven't been parsed. */
-  #rest: Uint8Array = new Uint8Array(0);
+  /** Received bytes that the checksum doesn't include yet. The first `#parsed` of them have been parsed. */
+  #bytes: Uint8Array = new Uint8Array(0);
+  #view = new DataView(this.#bytes.buffer);
+  #parsed = 0;
   #checksum = 0;
   #frames = 0;
   #hasBegun = false;
@@ -161,11 +163,14 @@ export class FrameParser {
 
   /** Returns the frames that are complete. The last frame is only checked and not returned. Throws `BackupInvalid`. */
   *push(piece: Uint8Array): Generator<Frame> {
-    this.#rest = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    this.#append(piece);
     if (!this.#hasBegun) this.#begin();
     for (let frame = this.#next(); frame !== null; frame = this.#next()) {
       if (frame.kind === frameKinds.end) this.#end(frame.body);
-      else yield frame;
+      else {
+        this.#frames += 1;
+        yield frame;
+      }
     }
   }
 
@@ -174,46 +179,48 @@ export class FrameParser {
     if (!this.#hasEnded) throw new BackupInvalid('the backup is incomplete: its end is missing');
   }
 
+  /** A backup has millions of frames, so the checksum is only updated once for each piece. */
+  #append(piece: Uint8Array): void {
+    this.#checksum = this.#checksumUpTo(this.#parsed);
+    const rest = this.#bytes.subarray(this.#parsed);
+    this.#bytes = rest.length === 0 ? piece : Buffer.concat([rest, piece]);
+    this.#view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.byteLength);
+    this.#parsed = 0;
+  }
+
+  #checksumUpTo(end: number): number {
+    return crc32c(this.#bytes.subarray(0, end), this.#checksum);
+  }
+
   #begin(): void {
-    if (this.#rest.length < FORMAT_LINE.length) return;
-    if (!startsWith(this.#rest, FORMAT_LINE)) {
-      const isOurs = isBackup(this.#rest);
+    if (this.#bytes.length < FORMAT_LINE.length) return;
+    if (!startsWith(this.#bytes, FORMAT_LINE)) {
+      const isOurs = isBackup(this.#bytes);
       throw new BackupInvalid(isOurs ? 'the backup was created by a newer version' : 'the file is not a backup');
     }
     this.#hasBegun = true;
-    this.#take(FORMAT_LINE.length);
+    this.#parsed = FORMAT_LINE.length;
   }
 
   #next(): Frame | null {
-    if (!this.#hasBegun || this.#rest.length === 0) return null;
+    const start = this.#parsed;
+    if (!this.#hasBegun || start === this.#bytes.length) return null;
     if (this.#hasEnded) throw new BackupInvalid('the backup is damaged: there is data after its end');
-    if (this.#rest.length < HEAD_BYTES) return null;
-    const view = new DataView(this.#rest.buffer, this.#rest.byteOffset, this.#rest.byteLength);
-    const length = view.getUint32(0);
+    if (start + HEAD_BYTES > this.#bytes.length) return null;
+    const length = this.#view.getUint32(start);
     if (length < 1 || length > limits.backupFrameBytes) {
       throw new BackupInvalid(`the backup is damaged: a frame has an invalid length (${length} bytes)`);
     }
-    const total = HEAD_BYTES - 1 + length;
-    if (this.#rest.length < total) return null;
-    const kind = view.getUint8(4);
-    const body = this.#rest.subarray(HEAD_BYTES, total);
-    if (kind === frameKinds.end) {
-      this.#rest = this.#rest.subarray(total);
-    } else {
-      this.#frames += 1;
-      this.#take(total);
-    }
-    return { kind, body };
-  }
-
-  #take(bytes: number): void {
-    this.#checksum = crc32c(this.#rest.subarray(0, bytes), this.#checksum);
-    this.#rest = this.#rest.subarray(bytes);
+    const end = start + HEAD_BYTES - 1 + length;
+    if (end > this.#bytes.length) return null;
+    this.#parsed = end;
+    return { kind: this.#view.getUint8(start + 4), body: this.#bytes.subarray(start + HEAD_BYTES, end) };
   }
 
   #end(body: Uint8Array): void {
     const reader = fieldsOf({ kind: frameKinds.end, body });
-    if (reader.number() !== this.#frames || reader.number() !== this.#checksum) {
+    const checksum = this.#checksumUpTo(this.#parsed - HEAD_BYTES - body.length);
+    if (reader.number() !== this.#frames || reader.number() !== checksum) {
       throw new BackupInvalid('the backup is damaged: its checksum is wrong');
     }
     this.#hasEnded = true;
