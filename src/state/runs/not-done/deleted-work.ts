@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../common/caches.ts';
 import {
   type JobName,
   jobName,
@@ -14,6 +15,7 @@ import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { Overlay } from '../../machine/overlay.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isRepair, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { planDoneAfterDeletion } from '../planned/plan-events.ts';
@@ -57,8 +59,11 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
     overlay.table('deletedWork').put(deletedWorkOf(job.name, jobId) + timeKey(at), piece);
   const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];
   const results = owed.flatMap(({ follows = [] }) => follows);
-  for (const parent of results.length === 0 ? [] : parentsOf(job))
-    overlay.table('keptResults').put(`${ledger.idOf(jobName(parent))}\0${jobId}`, results);
+  for (const parent of results.length === 0 ? [] : parentsOf(job)) {
+    const key = `${ledger.idOf(jobName(parent))}\0${jobId}`;
+    overlay.table('keptResults').put(key, results);
+    addResultKey(resultKeysIn(overlay), key);
+  }
   for (const held of heldDeliveriesOf(runs.reads, job)) endHold(ledger, job.name, held);
   ledger.changes.mayBeFinal(job.name, jobId);
 }
@@ -143,10 +148,24 @@ export function takePieces({ overlay }: Ledger, name: JobName, jobId: string): r
   overlay.table('deletedWork').visit(deletedWorkOf(name, jobId), (key, piece) => found.set(key, piece).size > 0);
   for (const key of found.keys()) overlay.table('deletedWork').delete(key);
   const pieces = [...found.values()];
-  if (pieces.length > 0)
-    overlay.table('keptResults').visit('', (key) => {
-      if (key.endsWith(`\0${jobId}`)) overlay.table('keptResults').delete(key);
-      return true;
-    });
+  if (pieces.length === 0) return pieces;
+  const resultKeys = resultKeysIn(overlay);
+  for (const key of resultKeys.get(jobId) ?? []) overlay.table('keptResults').delete(key);
+  resultKeys.delete(jobId);
   return pieces;
+}
+
+/** The keys in `keptResults` by the ID of the deleted job. They begin with its parent, so each search would read them all. */
+const resultKeysIn = oncePerObject((overlay: Overlay) => {
+  const keys = new Map<string, Set<string>>();
+  overlay.table('keptResults').visit('', (key) => {
+    addResultKey(keys, key);
+    return true;
+  });
+  return keys;
+});
+
+function addResultKey(keys: Map<string, Set<string>>, key: string): void {
+  const jobId = key.slice(key.lastIndexOf('\0') + 1);
+  keys.set(jobId, (keys.get(jobId) ?? new Set<string>()).add(key));
 }

@@ -164,10 +164,15 @@ const isWholeRun = (run: Run): boolean =>
 export function findLatestRun(ledger: Ledger, name: JobName): void {
   const job = ledger.job(name);
   if (job === undefined) return;
-  let { latestRun } = job;
-  ledger.runs.visit(name, (run) => {
-    if (isWholeRun(run)) latestRun = run.runStamp;
-    return true;
-  });
-  ledger.changeProgress(job, { latestRun });
+  const latestFrom = (first?: Stamp): Stamp | undefined => {
+    let latest: Stamp | undefined;
+    const note = (run: Run): boolean => {
+      if (isWholeRun(run)) latest = run.runStamp;
+      return true;
+    };
+    ledger.runs.visit(name, note, first);
+    return latest;
+  };
+  // A restore calls this for each batch, so a long history is only read if no recent run counts.
+  ledger.changeProgress(job, { latestRun: latestFrom(job.latestRun) ?? latestFrom() ?? job.latestRun });
 }
