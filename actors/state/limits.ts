@@ -1,4 +1,4 @@
 export const snapshotLimits = {
-  /** Size of one part of a snapshot, in bytes. Each part is written to disk before the next one is requested. */
+  /** Size of one part of a snapshot, in bytes. A receiver holds two: it requests the next one while it writes one. */
   snapshotPartBytes: 1 << 20,
 } as const;

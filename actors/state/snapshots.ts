@@ -317,10 +317,26 @@ export class SnapshotReceiver {
   }
 
   #next(source: Ref<SnapshotQuestion>, after: Uint8Array): void {
+    this.#request(source, after, (outcome) => this.#arrived(source, outcome));
+  }
+
+  #request(source: Ref<SnapshotQuestion>, after: Uint8Array, done: (outcome: AskOutcome<SnapshotPart>) => void): void {
     const id = this.#manifest?.id ?? '';
-    this.#context.ask<SnapshotQuestion, SnapshotPart>(source, { type: 'readSnapshot', id, after }, ASK_MS, (outcome) =>
-      this.#arrived(source, outcome),
-    );
+    this.#context.ask<SnapshotQuestion, SnapshotPart>(source, { type: 'readSnapshot', id, after }, ASK_MS, done);
+  }
+
+  /** The next part is fetched meanwhile. It waits for this write, so that a failed write leaves no gap. */
+  #writePart(source: Ref<SnapshotQuestion>, records: readonly SnapshotRecord[], lastKey: Uint8Array): void {
+    let isWritten = false;
+    let next: AskOutcome<SnapshotPart> | null = null;
+    this.#request(source, new Uint8Array(lastKey), (outcome) => {
+      if (isWritten) this.#arrived(source, outcome);
+      else next = outcome;
+    });
+    this.#write(records, () => {
+      isWritten = true;
+      if (next !== null) this.#arrived(source, next);
+    });
   }
 
   #arrived(source: Ref<SnapshotQuestion>, outcome: AskOutcome<SnapshotPart>): void {
@@ -332,7 +348,7 @@ export class SnapshotReceiver {
       const records = decodePart(outcome.reply.records);
       const last = records.at(-1);
       if (last === undefined) this.#completed();
-      else this.#write(records, () => this.#next(source, new Uint8Array(last.key)));
+      else this.#writePart(source, records, last.key);
     } catch (error) {
       if (!(error instanceof SnapshotDamaged)) throw error;
       this.#context.log.warn('a part of a snapshot was damaged: requesting it again', { reason: error.message });
