@@ -1,3 +1,4 @@
+import { keepRecent, oncePerObject } from '../common/caches.ts';
 import type { Instant } from '../common/units.ts';
 import { parseRfc3339 } from '../encoding/calendar.ts';
 import { parseGoDuration, quoteAsGo, splitAtBlanks, trimBlanks } from '../encoding/go-text.ts';
@@ -43,6 +44,22 @@ type ParsedField = { readonly ok: true; readonly field: FieldValues } | { readon
  * `/step`.
  */
 export function parseField(text: string, kind: FieldKind): ParsedField {
+  if (text.length > SHARED_FIELD_CHARACTERS) return readField(text, kind);
+  const known = knownFieldsOf(kind);
+  let parsed = known.get(text);
+  if (parsed === undefined) {
+    parsed = readField(text, kind);
+    keepRecent(known, text, parsed, KNOWN_FIELDS_PER_KIND);
+  }
+  return parsed;
+}
+
+/** Even schedules that all differ consist of the same few short fields, such as `0` or `MON-FRI`. */
+const knownFieldsOf = oncePerObject((_: FieldKind) => new Map<string, ParsedField>());
+const SHARED_FIELD_CHARACTERS = 12;
+const KNOWN_FIELDS_PER_KIND = 128;
+
+function readField(text: string, kind: FieldKind): ParsedField {
   const admitted = new Uint8Array(kind.most + 1);
   let star = false;
   for (const item of text.split(',')) {
