@@ -183,9 +183,18 @@ function notesOf({ line, text }: CronEntry, job: JsonObject): string {
   return `# line ${line}: ${shown(text)}\n${payload}`;
 }
 
+/** The next number for each wanted name in a set, because thousands of lines can run the same program. */
+const nextNumbers = new WeakMap<ReadonlySet<string>, Map<string, number>>();
+
+/** Adds the returned name to `names`. No name may be removed from it between two calls. */
 export function unusedName(wanted: string, names: Set<string>): string {
+  const numbers = nextNumbers.get(names) ?? new Map<string, number>();
+  nextNumbers.set(names, numbers);
   let name = wanted;
-  for (let number = 2; names.has(name); number += 1) name = `${wanted}-${number}`;
+  for (let number = numbers.get(wanted) ?? 2; names.has(name); number += 1) {
+    name = `${wanted}-${number}`;
+    numbers.set(wanted, number + 1);
+  }
   names.add(name);
   return name;
 }

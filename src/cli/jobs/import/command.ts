@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { oncePerKey } from '../../../common/caches.ts';
 import { wallMs } from '../../../common/units.ts';
 import { configLimits } from '../../../config/limits.ts';
 import { visible } from '../../../encoding/visible-text.ts';
@@ -171,7 +172,7 @@ function sourceOf({ file, text }: ImportInput, options: ImportOptions, host: Cli
   const path = file === standardInput ? file : resolve(host.config.workingDirectory, file);
   const read: ReadFile = (name) => readOwnFile(name, host);
   const local = readAccounts(read);
-  const names = { users: new Set(local.keys()), isProgram: (word: string) => isProgram(word, host) };
+  const names = { users: new Set(local.keys()), isProgram: oncePerKey((word: string) => isProgram(word, host)) };
   const hasUsers = options.system ?? isSystemPath(path) ?? isSystemCrontab(text, names);
   const isSpooled = isSystemPath(path) === false;
   const user = options.user ?? (isSpooled ? basename(path) : callerOf(host, homesOf(local)));
