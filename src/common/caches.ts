@@ -25,6 +25,15 @@ export function oncePerObject<Source extends object, Value extends object>(
   };
 }
 
+/** Returns a function that reuses its result while it gets the same text, as when several checks read one script. */
+export function onceInARow<Value>(read: (text: string) => Value): (text: string) => Value {
+  let latest: { readonly text: string; readonly value: Value } | null = null;
+  return (text) => {
+    if (latest?.text !== text) latest = { text, value: read(text) };
+    return latest.value;
+  };
+}
+
 /** Makes this the last entry of the cache. If there are more than `most`, deletes the least recently used one. */
 export function keepRecent<Key, Value>(cache: Map<Key, Value>, key: Key, value: Value, most: number): void {
   cache.delete(key);

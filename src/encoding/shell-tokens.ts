@@ -1,3 +1,5 @@
+import { onceInARow } from '../common/caches.ts';
+
 /*
  * The one reader of shell syntax. It knows quotes, substitutions, comments and here-documents, but no grammar, and
  * accepts any text. `shell-commands.ts` puts its tokens together.
@@ -42,7 +44,7 @@ export interface ShellTokens {
   readonly isComplete: boolean;
 }
 
-export const readShellTokens = (script: string): ShellTokens => new Tokenizer(script).read();
+export const readShellTokens = onceInARow((script): ShellTokens => new Tokenizer(script).read());
 
 type Rule = readonly [TokenKind, RegExp];
 

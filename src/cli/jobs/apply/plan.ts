@@ -705,6 +705,7 @@ function definitionOf(draft: JobDraft): Definition {
   const submitted = withPlaceholderMode(submittedJob({ ...draft, concurrency: draft.concurrency || 'allow' }), 'basic');
   for (const { property, key, type } of definitionFields) {
     const value: unknown = submitted[property];
+    if (value === null) continue;
     if (type.kind === 'parts') flatten(key, withKeys(value), definition);
     else flatten(key, isInstant(value) ? formatInstant(value) : value, definition);
   }
@@ -716,10 +717,10 @@ const withKeys = (parts: unknown): unknown =>
   isJsonObject(parts) ? Object.fromEntries(Object.entries(parts).map(([name, part]) => [keyOf(name), part])) : parts;
 
 function changesBetween(before: Definition, after: Definition): readonly Change[] {
-  const keys = [...new Set([...before.keys(), ...after.keys()])].sort();
-  return keys
-    .map((key) => ({ key, before: before.get(key) ?? null, after: after.get(key) ?? null }))
-    .filter((change) => change.before !== change.after);
+  const changed = [...before.keys(), ...after.keys()].filter((key) => before.get(key) !== after.get(key));
+  return [...new Set(changed)]
+    .sort()
+    .map((key) => ({ key, before: before.get(key) ?? null, after: after.get(key) ?? null }));
 }
 
 function flatten(path: string, value: unknown, into: Map<string, string>): void {

@@ -13,8 +13,8 @@ import { eachAtOnce } from '../../client/each-at-once.ts';
 import type { JobFiles } from './job-files.ts';
 import { originOf, type Selector } from './scopes.ts';
 
-/** One list is faster than a request for each job, unless the server has many more jobs than the files. */
-const maxListedJobs = (filedJobs: number): number => 100 + 5 * filedJobs;
+/** A request for a single job costs about as much as ten jobs in a list. */
+const maxListedJobs = (filedJobs: number): number => 100 + 10 * filedJobs;
 
 const withMarks = 'applied=true';
 

@@ -1,3 +1,4 @@
+import { onceInARow } from '../../../common/caches.ts';
 import { languageFlagOf } from '../../../common/language-flags.ts';
 import { defaultShell } from '../../../common/shells.ts';
 import type { StringMap } from '../../../common/string-map.ts';
@@ -29,9 +30,7 @@ const terminators = new Set([';', '&', '|', '<', '>']);
  * library's quirks: quotes are interpreted inside backticks, and a `)` without a `(` starts a group that ends at the
  * next `)`.
  */
-export function splitCommand(command: string): CommandWords {
-  return new Splitter().split(command);
-}
+export const splitCommand = onceInARow((command): CommandWords => new Splitter().split(command));
 
 class Splitter {
   readonly #words: string[] = [];
