@@ -154,16 +154,6 @@ export class MessageCodec {
     return { ...address, ...ask, body: Object.assign({ type: row.type }, row.shape.read(body, here)) };
   }
 
-  /**
-   * Encodes an envelope and decodes it again. Simulations use this instead of a connection. Returns null if the message
-   * may not be sent to other nodes.
-   */
-  carry(envelope: Envelope, toNode: string): Envelope | null {
-    const from = envelope.fromNode ?? '';
-    const bytes = this.encode(envelope, from);
-    return bytes === null ? null : this.decode(bytes, from, toNode);
-  }
-
   #plain(envelope: Envelope, here: string): Plain | null {
     const { to, from, askId, replyTo, failed, question, body } = envelope;
     if (replyTo === undefined) {
@@ -183,7 +173,7 @@ const keyOf = (to: string, type: string): string => `${to}/${type}`;
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: AttemptStart): boolean => params !== undefined || secrets !== undefined;
 
-/** On the wire, the name of the executor has a suffix if there are parameters or secrets. Release 0.6 and later remove it. */
+/** On the wire, the name of the executor has a suffix if there are parameters or secrets. */
 export const attemptStart: Shape<AttemptStart> = {
   write: (start, here) =>
     startFields.write(hasValues(start) ? { ...start, executor: start.executor + WITH_PARAMS } : start, here),
