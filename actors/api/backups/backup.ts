@@ -64,6 +64,8 @@ export const limits = {
   formParts: 1_000,
   /** Maximum number of concurrent backups. While one is being read, the state's store can't reuse free space. */
   maxConcurrentBackups: 2,
+  /** In a command, this many runs count as one record. They are restored quickly, but each command reads their job's history. */
+  runsPerImportItem: 4,
 } as const;
 
 /**
@@ -354,7 +356,7 @@ export class BackupRestore {
       }
       items.push(item);
       bytes += frame.body.length;
-      weight += item.type === 'run' ? 1 / restoreLimits.runsPerImportItem : 1;
+      weight += item.type === 'run' ? 1 / limits.runsPerImportItem : 1;
       if (item.type !== 'settings' && item.type !== 'audit') continue;
       yield items;
       items = [];

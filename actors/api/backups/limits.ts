@@ -4,6 +4,4 @@ export const restoreLimits = {
    * milliseconds.
    */
   maxImportItemsPerCommand: 128,
-  /** This many runs count as one record. They are restored quickly, but each command reads the history of their job. */
-  runsPerImportItem: 4,
 } as const;
