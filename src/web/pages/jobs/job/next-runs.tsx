@@ -54,7 +54,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
       <div className="section-head">
         <h2>Next</h2>
         <span className="push" />
-        {times.length > 0 && next !== null && <SkipNext job={job} next={job.first_due ?? next} renew={renew} />}
+        {times.length > 0 && next !== null && <SkipNext job={job} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} waiting={data?.waiting} />}
       <p className="quiet small">
@@ -75,31 +75,27 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
 
 interface SkipProps {
   readonly job: ListedJob;
-  readonly next: string;
   readonly renew: () => void;
 }
 
-function SkipNext({ job, next, renew }: SkipProps) {
+function SkipNext({ job, renew }: SkipProps) {
   const { name } = job;
   const { attempt, error, isBusy } = useAttempt();
-  const { pause } = job;
-  const isPaused = pause !== undefined && Date.parse(pause.until) > Date.parse(next);
   const isSkipped = job.skips_next === true;
   const toggle = async (): Promise<void> => {
     await request(isSkipped ? 'DELETE /v1/jobs/{job}/skip' : 'POST /v1/jobs/{job}/skip', { path: { job: name } });
     renew();
   };
-  const paused = `Next run is ${pause?.on_resume === 'skip' ? 'skipped' : 'paused'}`;
   return (
     <>
       <ActionButton
         of={job}
         action="skip"
         className="button plain"
-        disabled={isBusy || (isPaused && !isSkipped)}
+        disabled={isBusy}
         onClick={() => void attempt(toggle)}
       >
-        {isSkipped ? 'Undo skip' : isPaused ? paused : 'Skip next run'}
+        {isSkipped ? 'Undo skip' : 'Skip next run'}
       </ActionButton>
       <Problem error={error} />
     </>
