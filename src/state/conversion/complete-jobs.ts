@@ -44,25 +44,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   }
   const nowMs = wallMsOf(ledger.lastStampNs);
   ledger.nowMs = nowMs;
-  const hasPurposes = format >= RELEASE_08_FORMAT;
-  const hasDays = format >= RELEASE_010_FORMAT;
-  const names = reader.allNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
-  let [jobs, records] = [0, 0];
-  for (const name of names) {
-    if (records >= limits.recordsPerStep) break;
-    records += storeEndings(ledger, name);
-    records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
-    const job = ledger.job(name);
-    if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
-    completeProblems(ledger, reader, job, nowMs);
-    if (!hasPlanStates) records += convertBegunPlans(ledger, name);
-    records += completeInstances(ledger, reader, name);
-    records += storeOrigins(ledger, name);
-    deriveDecision(ledger, name, nowMs);
-    records += job?.notesKept ?? 0;
-    ledger.overlay.setSingle('convertedJob', name);
-    jobs += 1;
-  }
+  const jobs = completeNextJobs(ledger, reader, format, nowMs);
   const deliveryDeletions = jobs === 0 ? convertDeliveries(store, ledger) : [];
   const lastPlan =
     jobs === 0 && !hasPlanStates
@@ -86,6 +68,30 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     jobs,
     refusals,
   };
+}
+
+/** Returns the number of jobs that it has completed. */
+function completeNextJobs(ledger: Ledger, reader: StateReader, format: number, nowMs: WallMs): number {
+  const hasPurposes = format >= RELEASE_08_FORMAT;
+  const hasDays = format >= RELEASE_010_FORMAT;
+  const names = reader.allNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
+  let [jobs, records] = [0, 0];
+  for (const name of names) {
+    if (records >= limits.recordsPerStep) break;
+    records += storeEndings(ledger, name);
+    records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
+    const job = ledger.job(name);
+    if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
+    completeProblems(ledger, reader, job, nowMs);
+    if (format < RELEASE_012_FORMAT) records += convertBegunPlans(ledger, name);
+    records += completeInstances(ledger, reader, name);
+    records += storeOrigins(ledger, name);
+    deriveDecision(ledger, name, nowMs);
+    records += job?.notesKept ?? 0;
+    ledger.overlay.setSingle('convertedJob', name);
+    jobs += 1;
+  }
+  return jobs;
 }
 
 /** Returns the number of records that it has read. */
