@@ -1,4 +1,4 @@
-import { DAY_MS, SHORT_LIVED } from './outbound-fleet.ts';
+import { SHORT_LIVED } from './outbound-fleet.ts';
 import { type Event, jobs } from './story.ts';
 
 /** What the manual promises for one host, derived from the story alone. */
@@ -20,8 +20,9 @@ export class ExpectedHost {
     if (event === 'cordon' || event === 'uncordon') this.#isCordoned = event === 'cordon';
   }
 
-  isRemovedAt(atMs: number): boolean {
-    return this.name.startsWith(SHORT_LIVED) && atMs >= (this.#awaySinceMs ?? atMs) + DAY_MS;
+  /** A short-lived host owes nothing once it is away. */
+  get isExpected(): boolean {
+    return !this.name.startsWith(SHORT_LIVED) || this.#awaySinceMs === null;
   }
 
   /** Yields the work that the host starts at this moment. */

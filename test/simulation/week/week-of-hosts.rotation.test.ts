@@ -69,7 +69,7 @@ it('in a week of 300 hosts that reboot, are cordoned, come and go, jobs only ale
   const hosts = new Map(permanentHosts.map((name) => [name, new ExpectedHost(name)]));
   for (const moment of moments) {
     await play(fleet, hosts, moment);
-    const members = [...hosts.values()].filter((host) => !host.isRemovedAt(moment.atMs));
+    const members = [...hosts.values()].filter((host) => host.isExpected);
     const expected = members.flatMap((host) => [...host.advanceTo(moment.atMs)]);
     expect(describeStarts(fleet.takeStarts()), timeText(moment.atMs)).toEqual(describeStarts(expected));
     for (const { name } of jobs) expectTable(fleet, name, members);
