@@ -8,7 +8,7 @@ export function withLimits(limits: Readonly<Record<string, number>>): Readonly<R
   onTestFinished(() => folder.remove());
   const preload = String.raw`const vm = require('node:vm');
     const limits = ${JSON.stringify(limits)};
-    const declarations = /\b(${Object.keys(limits).join('|')}): \d[^,}\n]*/g;
+    const declarations = /\b(${Object.keys(limits).join('|')}): ?\d[^,}\n]*/g;
     vm.Script = class extends vm.Script {
       constructor(source, options) {
         const changed = source.replace(declarations, (_, name) => name + ': ' + limits[name]);
