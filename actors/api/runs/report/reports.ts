@@ -5,7 +5,13 @@ import { groupByProblem, type JobGroup } from '../../../../src/notifications/rep
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import type { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
-import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
+import {
+  listLatestRuns,
+  type ReportQuery,
+  type RunReport,
+  reportRuns,
+} from '../../../../src/state/runs/report/report.ts';
+import type { RunLists } from '../../../../src/state/runs/report/run-lists.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
 import type { Clock } from '../../server/clock.ts';
@@ -36,11 +42,15 @@ function* makeReport(sources: Sources, index: JobIndex, query: ReportQuery): Tim
   return { ...report, groups: yield* groupByProblem(sources.state, report.jobs), begunMs };
 }
 
+const keyOf = ({ fromMs, toMs, owner, prefix, isWholeName, node }: ReportQuery): string =>
+  JSON.stringify([fromMs, toMs, owner, prefix, isWholeName, node]);
+
 /** Creates reports about runs. A report is cached for a short time, so that several requests can share it. */
 export class RunReports {
   readonly #sources: Sources;
   /** The most recently used report comes last. */
   readonly #reports = new Map<string, CoalescedRead<GroupedReport>>();
+  readonly #lists = new Map<string, CoalescedRead<RunLists>>();
   #index: JobIndex | null = null;
 
   constructor(sources: Sources) {
@@ -49,16 +59,27 @@ export class RunReports {
 
   /** Passes the report to `done`, immediately or later. */
   read(query: ReportQuery, done: (report: GroupedReport) => void): void {
-    const { jobs } = this.#sources;
-    jobs.index((index) => {
+    this.#share(this.#reports, keyOf(query), (index) => makeReport(this.#sources, index, query), done);
+  }
+
+  /** Like `read`, for at least the latest `length` runs of each status. Beside a summary, they are from its report. */
+  readLatest(query: ReportQuery, length: number, done: (lists: RunLists) => void): void {
+    const key = keyOf(query);
+    if (this.#reports.has(key)) this.read(query, done);
+    else this.#share(this.#lists, key + length, (index) => listLatestRuns(this.#sources, index, query, length), done);
+  }
+
+  #share<Result>(
+    reads: Map<string, CoalescedRead<Result>>,
+    key: string,
+    make: (index: JobIndex) => TimeSliced<Result>,
+    done: (result: Result) => void,
+  ): void {
+    this.#sources.jobs.index((index) => {
       this.#index = index;
-      const { fromMs, toMs, owner, prefix, isWholeName, node } = query;
-      const key = JSON.stringify([fromMs, toMs, owner, prefix, isWholeName, node]);
-      const report =
-        this.#reports.get(key) ??
-        new CoalescedRead(() => makeReport(this.#sources, this.#index ?? index, query), this.#sources);
-      keepRecent(this.#reports, key, report, limits.cachedRunReports);
-      report.get(done);
+      const read = reads.get(key) ?? new CoalescedRead(() => make(this.#index ?? index), this.#sources);
+      keepRecent(reads, key, read, limits.cachedRunReports);
+      read.get(done);
     });
   }
 }

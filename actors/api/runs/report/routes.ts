@@ -7,7 +7,8 @@ import { explainSkip } from '../../../../src/state/runs/explanations/reason-text
 import { findAttemptById } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { keyOfRun } from '../../../../src/state/runs/records.ts';
-import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
+import type { ReportQuery, StepTotals } from '../../../../src/state/runs/report/report.ts';
+import type { ReportedRun, RunStatus } from '../../../../src/state/runs/report/run-lists.ts';
 import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { compareTexts } from '../../jobs/job-index/stored-order.ts';
@@ -204,18 +205,20 @@ const listRuns = route('GET /v1/runs', {
     const isWanted = (run: ReportedRun): boolean =>
       reason === '' ||
       [run.reason, run.obstacle && explainSkip(run.obstacle).text].some((one) => one?.toLowerCase().includes(reason));
+    const isLatestFirst = sort === 'scheduled_at' && isDescending;
+    const needed = isLatestFirst && reason === '' ? Math.min(end, runLimits.listedLaunches) : runLimits.listedLaunches;
     return ({ answer }) =>
-      services.runReports.read(asked, ({ runs, statuses: counts }) => {
+      services.runReports.readLatest(asked, needed, ({ runs, statuses: counts }) => {
         const wanted = status.length === 0 ? runStatuses : status;
         const found = wanted
           .flatMap((each) => runs.get(each) ?? [])
           .filter(isWanted)
           .sort((a, b) => b.atMs - a.atMs)
-          .slice(0, runLimits.listedLaunches);
+          .slice(0, needed);
         // The sort is stable, so runs with the same value remain in the order of their times.
         const shown = found.toSorted(isDescending ? (a, b) => order(b, a) : order).slice(start, end);
         const countOf = (each: RunStatus): number => counts[each] + (each === 'missed' ? counts.blocked : 0);
-        const isCut = reason === '' && found.length === runLimits.listedLaunches;
+        const isCut = reason === '' && found.length === needed;
         const total = isCut ? wanted.reduce((sum, each) => sum + countOf(each), 0) : found.length;
         runInSlices(runsJson(services, shown, asked.node), services.after, (page) => answer(page, { total }));
       });

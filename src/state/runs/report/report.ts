@@ -1,5 +1,6 @@
-import type { TimeSliced } from '../../../common/time-slices.ts';
-import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
+import { oncePerKey } from '../../../common/caches.ts';
+import { mapInSlices, type TimeSliced } from '../../../common/time-slices.ts';
+import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { instanceName, isInstanceName } from '../../jobs/instances/names.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
@@ -17,16 +18,16 @@ import { beforeTime, countUndoneBefore, firstUndonePlans, lastUndonePlans } from
 import type { Reason } from '../reasons/reasons.ts';
 import { isBlocked } from '../reasons/reasons.ts';
 import { isFailedResult } from '../results/run-results.ts';
-import {
-  countIn,
-  firstAfter,
-  type Period,
-  type ReportedOutcome,
-  reasonOf,
-  reportedOutcomeOf,
-  timesIn,
-} from './due-times.ts';
+import { countIn, firstAfter, type Period, type ReportedOutcome, reportedOutcomeOf, timesIn } from './due-times.ts';
 import { outcomesOnNode } from './node-outcomes.ts';
+import {
+  isSuccess,
+  missedPartsOf,
+  type ReportedRun,
+  RunListBuilder,
+  type RunLists,
+  type RunStatus,
+} from './run-lists.ts';
 
 export interface ReportQuery extends Period {
   /** Only jobs of this owner. Empty for all. */
@@ -39,9 +40,6 @@ export interface ReportQuery extends Period {
   readonly node?: string | undefined;
 }
 
-/** `recovered`: the run failed or was missed, but another run has done its work since. */
-export type RunStatus = Exclude<ReportedOutcome, 'partially_failed' | 'lost'> | 'recovered';
-
 interface OwnedJob {
   readonly owner: string;
 }
@@ -52,23 +50,6 @@ export interface JobOwners {
   find(name: JobName): OwnedJob | undefined;
   /** Without instances. */
   ownedBy(owner: string): readonly JobName[];
-}
-
-export interface ReportedRun {
-  readonly job: JobName;
-  readonly owner: string;
-  /** When the run was due, or when a user or another job started it. */
-  readonly atMs: WallMs;
-  readonly result: ReportedOutcome;
-  readonly status: RunStatus;
-  /** Why the run was stopped, missed or skipped. */
-  readonly reason: string;
-  /** Why the run didn't start. */
-  readonly obstacle: Reason | undefined;
-  /** Only known for stored runs that weren't scheduled. */
-  readonly runStamp: Stamp | undefined;
-  /** For a successful run: the nodes whose parts are still not done. */
-  readonly missingNodes: readonly NodeName[] | undefined;
 }
 
 /** A job that had failed or missed runs in the period. */
@@ -94,20 +75,16 @@ export interface TeamTotals {
   recovered: number;
 }
 
-export interface RunReport {
+export interface RunReport extends RunLists {
   readonly stepMs: number;
   /** The number of runs in each step. */
   readonly steps: readonly StepTotals[];
-  /** The number of runs with each status. Blocked runs aren't counted as missed here. */
-  readonly statuses: Readonly<Record<RunStatus | 'blocked', number>>;
   /**
    * Number of finished runs in the week before the period.
    */
   readonly before: { readonly succeeded: number; readonly failed: number };
   readonly teams: ReadonlyMap<string, TeamTotals>;
   readonly jobs: readonly TroubledJob[];
-  /** The latest runs with each status, latest first. There are at most `runLimits.listedLaunches` of each. */
-  readonly runs: ReadonlyMap<RunStatus, readonly ReportedRun[]>;
   /** Number of jobs that have run so often that some results in this period are no longer stored. */
   readonly incompleteJobs: number;
   /** Number of successful runs with `missingNodes`. */
@@ -161,60 +138,77 @@ interface Sources {
 
 /** Finds out how all runs in a period ended, from the stored runs and from the history of the deleted ones. */
 export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
-  const { state, outcomes } = sources;
+  const { state } = sources;
   const builder = new ReportBuilder(state, query);
+  const incompleteJobs = yield* visitJobs(sources, index, query, (name, ranges, owed, found) =>
+    builder.add(name, ownerOf(state, index, name), ranges, found, owed),
+  );
+  return { ...builder.finish(), incompleteJobs };
+}
+
+/** Like `reportRuns`, with only the counts and up to `length` runs of each status. It reads no job whose results are cached. */
+export function* listLatestRuns(
+  sources: Sources,
+  index: JobOwners,
+  query: ReportQuery,
+  length: number,
+): TimeSliced<RunLists> {
+  const builder = new RunListBuilder(query, length);
+  yield* visitJobs(sources, index, query, (name, ranges, owed) => builder.add(name, '', ranges, owed.latest));
+  const { statuses, runs } = builder.finish();
+  const findOwner = oncePerKey((name: JobName) => ownerOf(sources.state, index, name)?.owner ?? '');
+  const owned = new Map<RunStatus, readonly ReportedRun[]>();
+  for (const [status, list] of runs)
+    owned.set(status, yield* mapInSlices(list, RECORDS_PER_SLICE, (run) => ({ ...run, owner: findOwner(run.job) })));
+  return { statuses, runs: owned };
+}
+
+function ownerOf(state: State, index: JobOwners, name: JobName): OwnedJob | undefined {
+  const isRemoved = isInstanceName(name) && state.get('jobIds', name) === undefined;
+  return isRemoved ? undefined : index.find(name);
+}
+
+type Visit = (name: JobName, ranges: readonly OutcomeRange[], owed: OwedWork, found: JobOutcomes) => void;
+
+/** Calls `visit` for each selected job that has results. Returns the number of jobs whose results are incomplete. */
+function* visitJobs(sources: Sources, index: JobOwners, query: ReportQuery, visit: Visit): TimeSliced<number> {
+  const { state, rules, outcomes } = sources;
   const { owner, prefix } = query;
+  const sinceMs = query.fromMs - WEEK_MS;
+  let incompleteJobs = 0;
   let read = 0;
-  for (const name of candidatesFor(state, index, query)) {
-    const isRemoved = isInstanceName(name) && state.get('jobIds', name) === undefined;
-    const job = isRemoved ? undefined : index.find(name);
-    if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
-    const sinceMs = query.fromMs - WEEK_MS;
+  for (const name of candidatesFor(sources, index, query)) {
+    if (!name.startsWith(prefix) || (owner !== '' && ownerOf(state, index, name)?.owner !== owner)) continue;
     const isCached = outcomes?.has(name, sinceMs) === true;
     const found = outcomes?.read(state, name, sinceMs) ?? readJobOutcomes(state, name, sinceMs);
-    yield* addJob(sources, builder, query, { name, job, found });
-    const { ranges } = found;
-    read += RECORDS_PER_JOB + (isCached ? ranges.length : countStoredRuns(ranges));
+    const onNode = query.node === undefined ? undefined : yield* outcomesOnNode(state, name, found, query.node, query);
+    const { ranges, isCut, notDone } = onNode ?? found;
+    if (ranges.length > 0) {
+      const owed = notDone === null ? yield* readLongList(state, name, query) : owedIn(query, notDone);
+      visit(name, exactRanges(rules, name, ranges, query), owed, found);
+    }
+    const isOverwritten = isCut && !found.ranges.some(({ firstMs }) => firstMs <= query.fromMs);
+    if (isOverwritten || onNode?.hasUnknownNodes) incompleteJobs += 1;
+    read += RECORDS_PER_JOB + (isCached ? found.ranges.length : countStoredRuns(found.ranges));
     // Computing the due times of a long outage can take a few milliseconds.
-    if (read < RECORDS_PER_SLICE && !ranges.some(({ schedule }) => schedule !== undefined)) continue;
+    if (read < RECORDS_PER_SLICE && !found.ranges.some(({ schedule }) => schedule !== undefined)) continue;
     read = 0;
     yield;
   }
-  return builder.finish();
-}
-
-interface FoundJob {
-  readonly name: JobName;
-  readonly job: OwnedJob | undefined;
-  readonly found: JobOutcomes;
-}
-
-function* addJob(
-  { state, rules }: Sources,
-  builder: ReportBuilder,
-  query: ReportQuery,
-  { name, job, found }: FoundJob,
-): TimeSliced<void> {
-  const onNode = query.node === undefined ? undefined : yield* outcomesOnNode(state, name, found, query.node, query);
-  const { ranges, isCut, notDone } = onNode ?? found;
-  if (ranges.length > 0) {
-    const owed = notDone === null ? yield* readLongList(state, name, query) : owedIn(query, notDone);
-    builder.add(name, job, exactRanges(rules, name, ranges, query), found, owed);
-  }
-  const isOverwritten = isCut && !found.ranges.some(({ firstMs }) => firstMs <= query.fromMs);
-  if (isOverwritten || onNode?.hasUnknownNodes) builder.incompleteJobs += 1;
+  return incompleteJobs;
 }
 
 /** Yields the jobs and instances that the query may select. */
 function* candidatesFor(
-  state: State,
+  { state, outcomes }: Sources,
   index: JobOwners,
   { owner, prefix, isWholeName }: ReportQuery,
 ): Generator<JobName> {
   if (isWholeName) {
     yield jobName(prefix);
     if (state.get('perNodeJobs', prefix) !== undefined) yield* namesWith(state, instanceName(prefix, ''));
-  } else if (owner === '') yield* namesWith(state, prefix);
+  } else if (owner === '' && prefix === '' && outcomes !== undefined) yield* outcomes.names(() => namesWith(state, ''));
+  else if (owner === '') yield* namesWith(state, prefix);
   else
     for (const name of index.ownedBy(owner)) {
       yield name;
@@ -285,45 +279,40 @@ const NAMES_PER_READ = 250;
 /** Number of jobs with runs that are not done that a report names. */
 const NAMED_JOBS = 50;
 
-const noTimes: ReadonlySet<WallMs> = new Set();
-
 const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
 
 class ReportBuilder {
-  incompleteJobs = 0;
   #partlyDone = 0;
   readonly #state: State;
   readonly #query: ReportQuery;
   readonly #weekBefore: Period;
   readonly #stepMs: number;
   readonly #steps: readonly StepTotals[];
-  readonly #statuses = { succeeded: 0, failed: 0, recovered: 0, stopped: 0, missed: 0, blocked: 0, skipped: 0 };
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
   readonly #notDone = { total: 0, jobs: 0, named: [] as NotDoneOfJob[] };
   readonly #withMissedRuns = new Set<JobName>();
-  readonly #runs = new Map<RunStatus, LatestRuns>();
+  readonly #lists: RunListBuilder;
 
   constructor(state: State, query: ReportQuery) {
     this.#state = state;
     this.#query = query;
+    this.#lists = new RunListBuilder(query, runLimits.listedLaunches);
     this.#weekBefore = { fromMs: wallMs(query.fromMs - WEEK_MS), toMs: query.fromMs };
     this.#stepMs = stepFor(query);
     const length = Math.ceil((query.toMs - query.fromMs) / this.#stepMs);
     this.#steps = Array.from({ length }, () => ({ ...noRuns }));
   }
 
-  finish(): RunReport {
+  finish(): Omit<RunReport, 'incompleteJobs'> {
     return {
+      ...this.#lists.finish(),
       stepMs: this.#stepMs,
       steps: this.#steps,
-      statuses: this.#statuses,
       before: this.#before,
       teams: this.#teams,
       jobs: this.#jobs,
-      runs: new Map([...this.#runs].map(([status, runs]) => [status, runs.finish()])),
-      incompleteJobs: this.incompleteJobs,
       partlyDone: this.#partlyDone,
       jobsWithMissedRuns: this.#withMissedRuns.size,
       notDone: this.#notDone,
@@ -340,15 +329,15 @@ class ReportBuilder {
     { total, latest: notDone }: OwedWork,
   ): void {
     const owner = job?.owner ?? '';
-    const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
+    const successes = ranges.filter(isSuccess);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
     this.#notDone.total += total;
     this.#notDone.jobs += Number(total > 0);
     const latestMs = notDone.at(-1)?.atMs;
     if (latestMs !== undefined && this.#notDone.named.length < NAMED_JOBS)
       this.#notDone.named.push({ job: name, runs: total, latestMs });
-    const parts = missedPartsOf(notDone, successes);
-    this.#partlyDone += parts.length;
+    this.#partlyDone += missedPartsOf(notDone, ranges).length;
+    this.#lists.add(name, owner, ranges, notDone);
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
     let isActive = false;
@@ -374,13 +363,6 @@ class ReportBuilder {
         troubles[kind] ??= new Trouble();
         troubles[kind].add(range, result, this.#query);
       }
-      const obstacle = result === 'missed' || result === 'skipped' ? range.reason : undefined;
-      this.#list(
-        { job: name, owner, result, reason: reasonOf(range), obstacle, runStamp: range.runStamp },
-        range,
-        this.#repeatedTimes(range, repetitions, notDone),
-        result === 'succeeded' ? parts : [],
-      );
     }
     if (!isActive) return;
     this.#teams.set(owner, team);
@@ -410,50 +392,6 @@ class ReportBuilder {
     }
   }
 
-  /** Returns the times of failed and missed runs whose work another run has done. */
-  #repeatedTimes(
-    range: OutcomeRange,
-    repetitions: readonly OutcomeRange[],
-    notDone: readonly NotDoneRun[],
-  ): ReadonlySet<WallMs> {
-    const result = reportedOutcomeOf(range);
-    const isUndone = isFailedResult(result) || result === 'missed';
-    if (!isUndone || range.isTrial === true || repetitions.length === 0) return noTimes;
-    const isOwn = ({ runStamp }: { readonly runStamp?: Stamp }): boolean =>
-      range.runStamp === undefined || (runStamp ?? range.runStamp) === range.runStamp;
-    const { fromMs, toMs } = this.#query;
-    const period = { fromMs: wallMs(Math.max(fromMs, range.firstMs)), toMs: wallMs(Math.min(toMs, range.lastMs + 1)) };
-    const times = new Set(
-      repetitions.filter(isOwn).flatMap((one) => [...timesIn(one, period)].filter((atMs) => includesTime(range, atMs))),
-    );
-    // The work may have failed again afterwards.
-    if (times.size > 0) for (const run of notDone) if (isOwn(run)) times.delete(run.atMs);
-    return times;
-  }
-
-  /** Counts the runs of a range by status, and adds the latest ones to the lists. */
-  #list(
-    run: Omit<ReportedRun, 'atMs' | 'status' | 'missingNodes'>,
-    range: OutcomeRange,
-    repeated: ReadonlySet<WallMs>,
-    parts: readonly NotDoneRun[],
-  ): void {
-    const missingAt = (atMs: WallMs) => parts.find((part) => part.atMs === atMs)?.nodes;
-    const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
-      const runs = this.#runs.get(status) ?? new LatestRuns();
-      this.#runs.set(status, runs);
-      runs.add(times, this.#query, (atMs) =>
-        isLeftOut?.has(atMs) ? null : { atMs, status, missingNodes: missingAt(atMs), ...run },
-      );
-    };
-    const status = isFailedResult(run.result) ? 'failed' : run.result;
-    const isBlockedRun = status === 'missed' && isBlocked(range.reason);
-    this.#statuses[isBlockedRun ? 'blocked' : status] += countIn(range, this.#query) - repeated.size;
-    this.#statuses.recovered += repeated.size;
-    add(status, range, repeated);
-    for (const atMs of repeated) add('recovered', { ...range, firstMs: atMs, lastMs: atMs, count: 1 });
-  }
-
   #countSteps(range: OutcomeRange, result: ReportedOutcome): void {
     const { fromMs, toMs } = this.#query;
     const kind = isFailedResult(result) ? 'failed' : result;
@@ -470,10 +408,6 @@ class ReportBuilder {
     }
   }
 }
-
-/** Returns the work that is only missing on some nodes, while its run has succeeded on the others. */
-const missedPartsOf = (notDone: readonly NotDoneRun[], successes: readonly OutcomeRange[]): readonly NotDoneRun[] =>
-  notDone.filter(({ nodes, atMs }) => nodes !== undefined && successes.some((range) => includesTime(range, atMs)));
 
 /** The failed and missed runs of a job. */
 class Trouble {
@@ -493,32 +427,5 @@ class Trouble {
 
   get summary() {
     return { last: this.#last, firstMs: wallMs(this.#firstMs), lastMs: wallMs(this.#lastMs), runs: this.#runs };
-  }
-}
-
-/** Collects the latest `runLimits.listedLaunches` runs. */
-class LatestRuns {
-  #runs: ReportedRun[] = [];
-  /** Runs before this time are ignored, because there are already enough later ones. */
-  #sinceMs = 0;
-
-  add(range: OutcomeRange, { fromMs, toMs }: Period, runOf: (atMs: WallMs) => ReportedRun | null): void {
-    let left: number = runLimits.listedLaunches;
-    for (const atMs of timesIn(range, { fromMs: wallMs(Math.max(fromMs, this.#sinceMs)), toMs })) {
-      if (left === 0) break;
-      const run = runOf(atMs);
-      if (run === null) continue;
-      left -= 1;
-      this.#runs.push(run);
-    }
-    // Only sorts when there are twice as many runs as needed, because sorting more often would take longer.
-    if (this.#runs.length >= 2 * runLimits.listedLaunches) this.finish();
-  }
-
-  /** Returns the latest runs, latest first. */
-  finish(): readonly ReportedRun[] {
-    this.#runs = this.#runs.sort((a, b) => b.atMs - a.atMs).slice(0, runLimits.listedLaunches);
-    if (this.#runs.length === runLimits.listedLaunches) this.#sinceMs = (this.#runs.at(-1)?.atMs ?? 0) + 1;
-    return this.#runs;
   }
 }
