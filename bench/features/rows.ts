@@ -77,12 +77,16 @@ export const reads: readonly Row[] = [
   ...all('carillon jobs import crontab --host web-1', 'carillon jobs import crontab --host web-1 --check'),
 ];
 
-/** They follow the reads in this order. */
-export const changes: readonly Row[] = [
-  ...one('carillon problems acknowledge <problem>', 'carillon problems reopen <problem>', 'carillon alerts dismiss'),
+/** They follow the reads in this order, and can then be made again. */
+export const repeatableChanges: readonly Row[] = [
   ...one('POST /v1/jobs {"name":"new","schedule":"@manually","command":"true"}', 'POST /v1/jobs/new/toggle'),
   ...one('PUT /v1/jobs/new {"name":"new","schedule":"0 0 1 1 *","command":"true"}', 'DELETE /v1/jobs/new'),
   ...one('POST /v1/jobs/work/run', 'POST /v1/jobs/work/runs', 'POST /hooks/<hook>', 'POST /ping/<ping>'),
+];
+
+/** They come last, in this order. */
+export const changes: readonly Row[] = [
+  ...one('carillon problems acknowledge <problem>', 'carillon problems reopen <problem>', 'carillon alerts dismiss'),
   ...one('PUT /v1/jobs/work/planned-runs/one?create {"at":"2h"}', 'DELETE /v1/jobs/work/planned-runs/one'),
   ...one('carillon run work', 'carillon run work --at 2030-01-01T00:00:00Z', 'carillon stop work --all --waiting'),
   ...one('carillon jobs skip work', 'carillon resume work', 'carillon jobs toggle work', 'carillon jobs enable work'),

@@ -2,11 +2,12 @@ import { figure } from '../bad-day/figures.ts';
 import { compareWithDkron } from '../features/beside-dkron.ts';
 import { drawnName, writeEstate } from '../features/estate.ts';
 import { type Cost, Player } from '../features/player.ts';
-import { changes, creations, type Row, reads } from '../features/rows.ts';
+import { changes, creations, type Row, reads, repeatableChanges } from '../features/rows.ts';
 import type { Effort } from '../frame/effort.ts';
 import type { ComparisonOptions } from '../frame/options.ts';
 import { atMost, type Findings, type Reading } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
+import { median } from '../frame/statistics.ts';
 import type { Experiment, Suite } from '../frame/suite.ts';
 import { findDkron } from '../midnight/systems.ts';
 import { startApplication } from '../reminders/application.ts';
@@ -19,6 +20,11 @@ const GROWTH = 10;
 const targets = { growth: { one: 2, all: 12 }, roundTrips: 20, delayMs: 500 } as const;
 /** Smaller costs are within the noise of the server's periodic work, so growth is measured from this one. */
 const NOISE_MS = 10;
+/**
+ * Periodic work and garbage collections can cost ten times as much as a small row, so these rows count with their median. All
+ * others are played between two rounds, so that a row finds no response that the server has cached for a few seconds.
+ */
+const ROUNDS = 3;
 
 export const featuresName = 'features';
 export const featureCases = ['mixed', 'dkron'];
@@ -42,8 +48,10 @@ export const featuresSuite = (options: ComparisonOptions): Suite => ({
   },
 });
 
-interface Played extends Cost {
+interface Played extends Pick<Cost, 'processorMs' | 'roundTrips'> {
   readonly row: Row;
+  /** The CPU time in the first round, in which caches are empty. Null if the row is only played once. */
+  readonly firstMs: number | null;
   /** The cost of a bare client, or of a request that reads nothing. */
   readonly floorMs: number;
   /** The longest delay of a job that is due each second. */
@@ -55,14 +63,15 @@ async function compare(scope: Scope, effort: Effort, size: number): Promise<Find
   const large = await scope.within((inner) => playAll(inner, size * GROWTH, effort.seed));
   const usualMs = new Map(usual.map(({ row, processorMs }) => [row, processorMs]));
   const readings = large.flatMap((played) => readingsOf(played, usualMs.get(played.row) ?? 0));
-  const failed = 2 * [...creations, ...reads, ...changes].length - usual.length - large.length;
+  const failed = 2 * [...creations, ...reads, ...repeatableChanges, ...changes].length - usual.length - large.length;
   return {
     readings: [...readings, figure('failed rows', 'count', failed, atMost(0, 'see standard error'))],
     curves: [],
   };
 }
 
-function readingsOf({ row, processorMs, floorMs, roundTrips, delayMs }: Played, usualMs: number): readonly Reading[] {
+function readingsOf(played: Played, usualMs: number): readonly Reading[] {
+  const { row, processorMs, firstMs, floorMs, roundTrips, delayMs } = played;
   const reading = (what: string, unit: Reading['unit'], ours: number, bound: number): Reading => ({
     what: `${row.line}: ${what}`,
     unit,
@@ -71,8 +80,16 @@ function readingsOf({ row, processorMs, floorMs, roundTrips, delayMs }: Played, 
     target: atMost(bound, ''),
   });
   const baseline = { contender: 'floor', value: floorMs };
+  const time = (what: string, ours: number): Reading => ({
+    what: `${row.line}: ${what}`,
+    unit: 'ms',
+    ours,
+    baseline,
+    target: null,
+  });
   return [
-    { what: `${row.line}: CPU time`, unit: 'ms', ours: processorMs, baseline, target: null },
+    time('CPU time', processorMs),
+    ...(firstMs === null ? [] : [time('CPU time at first', firstMs)]),
     reading('growth', 'times', processorMs / Math.max(NOISE_MS, usualMs), targets.growth[row.result]),
     reading('round trips', 'count', roundTrips, targets.roundTrips),
     reading('delay of an unrelated job', 'ms', delayMs, targets.delayMs),
@@ -88,21 +105,37 @@ async function playAll(scope: Scope, size: number, seed: number): Promise<readon
   await player.perform('carillon secrets set database');
   const commandFloor = await player.measureBareClient();
   const requestFloor = await player.measure('GET /health');
-  const costs = new Map<Row, Cost>();
+  const costs = new Map<Row, readonly Cost[]>();
+  const failed = new Set<Row>();
   const play = async (rows: readonly Row[]): Promise<void> => {
     for (const row of rows)
       await player.measure(row.line).then(
-        (cost) => costs.set(row, cost),
-        (error: Error) => process.stderr.write(`${row.line}: ${error.message}\n`),
+        (cost) => costs.set(row, [...(costs.get(row) ?? []), cost]),
+        (error: Error) => {
+          failed.add(row);
+          process.stderr.write(`${row.line}: ${error.message}\n`);
+        },
       );
   };
   await play(creations);
   await makeHistory(player, size);
-  await play([...reads, ...changes]);
+  await play([...reads, ...repeatableChanges]);
+  const smallRows = [...reads, ...repeatableChanges].filter(({ result }) => result === 'one');
+  for (let round = 1; round < ROUNDS; round += 1) await play(smallRows);
+  await play(changes);
   const played: Played[] = [];
-  for (const [row, cost] of costs) {
+  for (const [row, rounds] of costs) {
+    if (failed.has(row)) continue;
     const floor = row.line.startsWith('carillon') ? commandFloor : requestFloor;
-    played.push({ ...cost, row, floorMs: floor.processorMs, delayMs: await delayDuring(cost) });
+    const timesMs = rounds.map(({ processorMs }) => processorMs);
+    played.push({
+      row,
+      processorMs: median(timesMs),
+      firstMs: rounds.length > 1 ? (timesMs[0] ?? null) : null,
+      floorMs: floor.processorMs,
+      roundTrips: Math.max(...rounds.map(({ roundTrips }) => roundTrips)),
+      delayMs: Math.max(...(await Promise.all(rounds.map(delayDuring)))),
+    });
   }
   return played;
 }
