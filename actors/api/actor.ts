@@ -49,6 +49,7 @@ import { UnfinishedSteps } from './jobs/instance-steps.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
 import { NodeCounts } from './jobs/nodes/node-counts.ts';
+import { NodeSurveys } from './jobs/nodes/node-surveys.ts';
 import { AgentSockets } from './nodes/agent-sockets.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
@@ -85,6 +86,7 @@ import type { Priority } from './server/priorities.ts';
 import { ReadDeadline } from './server/read-deadline.ts';
 import type { Services, WebFile } from './server/services.ts';
 import { StateSubscription } from './server/state-subscription.ts';
+import { StateWaiters } from './server/state-waiters.ts';
 import { WriteLanes } from './server/write-lanes.ts';
 import { ActorWrites } from './server/writes.ts';
 
@@ -318,6 +320,7 @@ class ApiActor implements Actor<ApiCommand> {
     (job, runStamp) => this.#state.get('runs', keyOfRun(job, runStamp))?.result === null,
     (delayMs, turn) => this.#timers.after(delayMs, turn),
   );
+  readonly #stateWaiters = new StateWaiters((delayMs, turn) => this.#timers.after(delayMs, turn));
   readonly #timers: Timers;
   readonly #consistency: Consistency;
   readonly #writes: ActorWrites<ApiCommand>;
@@ -677,6 +680,7 @@ class ApiActor implements Actor<ApiCommand> {
     // Requests that wait for this log index are answered last, because they read from the caches that were just
     // updated.
     this.#consistency.applied(event.appliedIndex);
+    this.#stateWaiters.recheck();
   }
 
   #listen(server: HttpServer, { host, port }: Address, listening: (address: Address) => void): void {
@@ -803,6 +807,7 @@ class ApiActor implements Actor<ApiCommand> {
       forecast: deadline.shared(new DueForecast({ ...clock, rules, jobs: this.#listing })),
       activeWork: deadline.shared(new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster })),
       jobJsonCache: this.#jobTexts,
+      stateWaiters: this.#stateWaiters,
       writes: this.#writes,
       requests: this.#requests,
       cluster: this.#cluster,
@@ -814,6 +819,7 @@ class ApiActor implements Actor<ApiCommand> {
       ownToken: this.#ownToken,
       openStreams: new OpenStreams(),
       nodeCounts: deadline.shared(new NodeCounts()),
+      nodeSurveys: deadline.shared(new NodeSurveys({ ...clock, state: this.#state, rules, cluster: this.#cluster })),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),
       whenConsistent: (done) => this.#consistency.awaitConsistency(done),

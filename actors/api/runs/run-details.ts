@@ -100,10 +100,10 @@ export const limits = {
 /** Proxies usually close a connection that is silent for a minute. */
 const defaultWaitSeconds = 30;
 
-export const waitParameter = {
+export const waitParameterFor = (work: 'run' | 'rerun') => ({
   ...text,
-  description: `Respond when the run has ended, but after this number of seconds at the latest. Without a value: ${defaultWaitSeconds}.`,
-};
+  description: `Respond when the ${work} has ended, but after this number of seconds at the latest. Without a value: ${defaultWaitSeconds}.`,
+});
 
 /** Null if the query doesn't have `wait`. */
 export function readWaitMs(query: Query): number | null {
@@ -143,7 +143,7 @@ const getRun = route('GET /v1/runs/:run', {
   tag: 'executions',
   summary: 'Get a run: when it was due, what started it, its attempts, its result, and the run that has repeated it.',
   access: 'viewer of their jobs',
-  query: { wait: waitParameter, chain: chainParameter },
+  query: { wait: waitParameterFor('run'), chain: chainParameter },
   answers: { 200: ['The run.', runSchema] },
   errors: [runNotFound, 'query_invalid'],
   handle({ path, query, caller, call }, services: ChainReads) {

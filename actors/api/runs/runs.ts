@@ -51,7 +51,7 @@ import {
   runNotFound,
   runWithOutput,
   runWithOutputJson,
-  waitParameter,
+  waitParameterFor,
 } from './run-details.ts';
 import { checkInput, readRunKey, runInput } from './run-input.ts';
 
@@ -295,7 +295,7 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   body: runInput,
   access: 'runner of the job',
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
-  query: { wait: waitParameter, chain: chainParameter },
+  query: { wait: waitParameterFor('run'), chain: chainParameter },
   answers: { 200: ['The run.', runWithOutput] },
   errors: [...startCodes, 'outside_hours', runNotFound, ...writeCodes],
   handle({ path, query, call, caller }, services: Running & RunReads) {

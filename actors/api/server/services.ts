@@ -26,6 +26,7 @@ import type { InboundTraffic } from '../inbound/traffic.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { NodeCounts } from '../jobs/nodes/node-counts.ts';
+import type { NodeSurveys } from '../jobs/nodes/node-surveys.ts';
 import type { AgentSockets } from '../nodes/agent-sockets.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -46,6 +47,7 @@ import type { Failure } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
 import type { ReadDeadline } from './read-deadline.ts';
 import { Refusal, refuse } from './refusals.ts';
+import type { StateWaiters } from './state-waiters.ts';
 import type { SavedTimes, Writes } from './writes.ts';
 
 export const limits = {
@@ -115,6 +117,8 @@ export interface Services extends Clock {
   readonly activeWork: ActiveWork;
   readonly jobJsonCache: JobJsonCache;
   readonly nodeCounts: NodeCounts;
+  readonly nodeSurveys: NodeSurveys;
+  readonly stateWaiters: Pick<StateWaiters, 'begin'>;
   readonly writes: Writes;
   readonly requests: ClusterRequests;
   readonly cluster: ClusterView;

@@ -77,7 +77,7 @@ export async function printRun(
   let told = '';
   const atGap = host.terminal.isOutputTty ? 'skip' : 'fill';
   const retries = new Retries(host);
-  const pause = pausesOfPolling(host.clock, signal);
+  const pause = pausesOfPolling(client, { run }, host.clock, signal);
   while (!signal.aborted) {
     try {
       const answer = await client.send({ method: 'GET', path, about: `run ${visible(run)}` });

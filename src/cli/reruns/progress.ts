@@ -29,7 +29,7 @@ export async function awaitRerun(client: ApiClient, id: string, json: true | und
   const doneIn = (rerun: Rerun): number => ends.reduce((sum, key) => sum + numberOf(rerun, key), 0);
   let answer = await readRerun(client, id, 'none');
   const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));
-  const pause = pausesOfPolling(host.clock);
+  const pause = pausesOfPolling(client, { rerun: id }, host.clock);
   try {
     while (textOf(objectIn(answer), 'ended_at') === '') {
       while (progress.done < doneIn(objectIn(answer))) progress.advance();

@@ -62,7 +62,7 @@ async function readRerun(client: ApiClient, id: string, steps: 'all' | 'none' = 
 /** Returns the rerun when it has ended. Null if interrupted. */
 const awaitSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun | null> =>
   untilInterrupted(host, async (signal) => {
-    const pause = pausesOfPolling(host.clock, signal);
+    const pause = pausesOfPolling(client, { rerun: id }, host.clock, signal);
     while (!signal.aborted) {
       const { ended_at: endedAt } = await readRerun(client, id, 'none');
       if (endedAt !== null) return await readRerun(client, id);
@@ -78,7 +78,7 @@ const awaitSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun
 const followSteps = (client: ApiClient, id: string, isQueued: boolean, host: CliHost): Promise<Rerun | null> =>
   untilInterrupted(host, async (signal) => {
     const followed = new Set<string>();
-    const pause = pausesOfPolling(host.clock, signal);
+    const pause = pausesOfPolling(client, { rerun: id }, host.clock, signal);
     while (!signal.aborted) {
       const rerun = await readRerun(client, id);
       const isNext = ({ state }: Step): boolean =>

@@ -7,6 +7,7 @@ import { InboundTraffic } from '../../../actors/api/inbound/traffic.ts';
 import { JobListing } from '../../../actors/api/jobs/job-index/listing.ts';
 import { JobJsonCache } from '../../../actors/api/jobs/job-json-cache.ts';
 import { NodeCounts } from '../../../actors/api/jobs/nodes/node-counts.ts';
+import { NodeSurveys } from '../../../actors/api/jobs/nodes/node-surveys.ts';
 import type { ClusterRequests, KeyChange, KeyReport, LogServers } from '../../../actors/api/nodes/cluster-requests.ts';
 import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/cluster-view.ts';
 import { OutputFollowers, storedOutput } from '../../../actors/api/outputs/followers.ts';
@@ -273,6 +274,13 @@ export class ApiHarness {
         after: (delayMs, turn) => this.#after(delayMs, turn),
       }),
       jobJsonCache: this.#jobTexts,
+      // No time passes in the harness, so each wait has reached its limit at once.
+      stateWaiters: {
+        begin: (_isReached, _limitMs, done) => {
+          done();
+          return () => undefined;
+        },
+      },
       writes: this.#writes(),
       requests: this.#requests(),
       access: {
@@ -299,6 +307,7 @@ export class ApiHarness {
       }),
       count: (name) => this.counts.set(name, (this.counts.get(name) ?? 0) + 1),
       nodeCounts: new NodeCounts(),
+      nodeSurveys: new NodeSurveys({ ...problemSources, rules, cluster: this.#cluster() }),
       addSecretsKeys: (_, done) => done(null),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,

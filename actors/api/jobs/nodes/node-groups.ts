@@ -156,13 +156,23 @@ export function troubleOf(nodes: readonly JobNode[]) {
   return { state: first.state, text: [`${partOf(first)} of ${total}`, ...others.map(partOf)].join(', ') };
 }
 
+const causeOf = ({ state, row }: JobNode) => (state === 'failed' ? row.lastFailure?.cause : undefined);
+
+function groupKeyOf(node: JobNode): string {
+  const cause = causeOf(node);
+  return cause === undefined ? node.state : groupOf(cause);
+}
+
+/** Whether groups and totals are the same with either of two verdicts of a node. */
+export const countsAlike = (a: JobNode, b: JobNode): boolean => a.work === b.work && groupKeyOf(a) === groupKeyOf(b);
+
 /** Puts each node into one group: errors by size, and then the other states. */
 export function groupNodes(nodes: readonly JobNode[]): readonly NodeGroup[] {
   const groups = new Map<string, NodeGroup & { readonly nodes: JobNode[] }>();
   for (const node of nodes) {
     const { state } = node;
-    const cause = state === 'failed' ? node.row.lastFailure?.cause : undefined;
-    const key = cause === undefined ? state : groupOf(cause);
+    const cause = causeOf(node);
+    const key = groupKeyOf(node);
     const known = groups.get(key);
     if (known !== undefined) known.nodes.push(node);
     else if (cause !== undefined)
@@ -286,6 +296,11 @@ function actionsOfGroup(
   return repeatableStates.includes(state) && nodes.some(owesWork) ? ['rerun'] : [];
 }
 
+const endMsOf = ({ row }: JobNode): number => latestResultOf(row)?.atMs ?? 0;
+
+export const exampleOf = ({ nodes }: NodeGroup): JobNode =>
+  nodes.reduce((later, node) => (endMsOf(node) > endMsOf(later) ? node : later));
+
 export function nodeGroupJson(
   reads: Pick<StateReads, 'attempt' | 'lastKeys'>,
   caller: Caller | null,
@@ -293,9 +308,8 @@ export function nodeGroupJson(
   group: NodeGroup,
 ): ValueOf<typeof nodeGroupSchema> {
   const { id, state, title, nodes } = group;
-  const endMsOf = ({ row }: JobNode): number => latestResultOf(row)?.atMs ?? 0;
   const successes = nodes.flatMap(({ row }) => row.lastSuccess?.atMs ?? []);
-  const latest = nodes.reduce((later, node) => (endMsOf(node) > endMsOf(later) ? node : later));
+  const latest = exampleOf(group);
   const attempt = attemptOfState(latest);
   // Clients offer the output of the example. A row outlives its attempts, for example if a deletion is undone.
   const isStored = attempt !== undefined && reads.attempt(jobOnNode(job, latest.row.node), attempt) !== undefined;

@@ -37,7 +37,7 @@ export interface NodeSources extends VerdictSources {
 }
 
 /** Number of nodes that are judged in one slice. */
-const NODES_PER_SLICE = 500;
+export const NODES_PER_SLICE = 500;
 
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
 export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<readonly JobNode[]> {
@@ -53,10 +53,7 @@ export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<
   for (let at = 0; at < missing.length; at += NODES_PER_SLICE) {
     if (at > 0) yield;
     // A node that had no row in an earlier slice may have one by now.
-    const rows = missing
-      .slice(at, at + NODES_PER_SLICE)
-      .map((row) => state.get('nodeRows', rowKey(job.name, row.node)) ?? row);
-    nodes.push(...rows.map(currentReader(sources, job)));
+    nodes.push(...missing.slice(at, at + NODES_PER_SLICE).map(rereader(sources, job)));
   }
   return nodes.sort((a, b) => compareBytewise(a.row.node, b.row.node));
 }
@@ -64,6 +61,12 @@ export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<
 /** Runs end between two slices, and a verdict needs the row, the job and its runs of the same moment. */
 export const currentReader = (sources: NodeSources, job: JobRecord): ((row: NodeRow) => JobNode) =>
   jobNodeReader(sources, sources.state.job(job.name) ?? job);
+
+/** Like `currentReader`, for rows that were read earlier, and may have changed. */
+export function rereader(sources: NodeSources, job: JobRecord): (row: NodeRow) => JobNode {
+  const judge = currentReader(sources, job);
+  return (row) => judge(sources.state.get('nodeRows', rowKey(job.name, row.node)) ?? row);
+}
 
 /** Returns one of the nodes of `readJobNodes`, without judging the others. */
 export function readJobNode(sources: NodeSources, job: JobRecord, node: NodeName): JobNode | undefined {

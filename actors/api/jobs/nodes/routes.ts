@@ -13,13 +13,10 @@ import {
   type ValueOf,
 } from '../../../../src/encoding/json-schema.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
-import { findLatestFailures } from '../../../../src/state/reruns/latest-work.ts';
-import { openWorkIn } from '../../../../src/state/reruns/past-runs.ts';
 import { type AttemptRecord, type Run, startedRuns } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../../src/state/runs/runs.ts';
 import { actionsOfJob } from '../../access/actions.ts';
-import type { Caller } from '../../access/authentication.ts';
 import { recentAttempts, withActions } from '../../runs/attempt-json.ts';
 import { recentAttemptSchema } from '../../runs/attempt-schemas.ts';
 import { runOf } from '../../runs/run-members.ts';
@@ -28,22 +25,12 @@ import { timeOf } from '../../server/answers.ts';
 import { describeError } from '../../server/errors.ts';
 import { localTime, page, readPastTime } from '../../server/query.ts';
 import { refuse } from '../../server/refusals.ts';
-import { replyInSlices, route } from '../../server/route.ts';
+import { route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
-import {
-  groupNodes,
-  type JobNode,
-  jobNodeJson,
-  jobNodeSchema,
-  jobOnNode,
-  type NodeState,
-  nodeGroupJson,
-  nodeGroupSchema,
-  nodeStates,
-  troubledStates,
-  troubleOf,
-} from './node-groups.ts';
-import { readJobNode, readJobNodes } from './read-nodes.ts';
+import { type JobNode, jobNodeJson, jobNodeSchema, jobOnNode } from './node-groups.ts';
+import type { NodeSurvey } from './node-surveys.ts';
+import { jobNodesSchema, judgeAgain, makeTable, type NodeTable } from './node-table.ts';
+import { readJobNode } from './read-nodes.ts';
 
 export const limits = {
   /** Number of nodes in a response without `_end`. */
@@ -55,51 +42,6 @@ export const limits = {
 const jobNodeNotFound = describeError('job_node_not_found', 404, 'The node is not in the table of nodes of this job.');
 
 type Reads = Pick<Services, 'state' | 'cluster' | 'rules' | 'nowMs' | 'after'>;
-
-const nodeCounts = Object.fromEntries(nodeStates.map((state) => [state, count])) as Record<NodeState, typeof count>;
-
-const jobNodesSchema = named(
-  'JobNodes',
-  objectOf({
-    job: text,
-    per_node: flag,
-    actions: { ...listOf(oneOf(['rerun_failed_nodes'])), description: 'What the caller can do for all nodes.' },
-    totals: {
-      ...objectOf({ nodes: count, ...nodeCounts }),
-      description:
-        'Number of nodes, and of those in each state, without the filters. 0 if the job only needs some nodes, or has only run on one.',
-    },
-    trouble: optional({
-      ...objectOf({ state: oneOf(troubledStates), text }),
-      description:
-        'The most urgent state of the latest due work, also on nodes that are away, and the counts in words. Omitted if all is done, or still within its time.',
-    }),
-    groups: {
-      ...listOf(nodeGroupSchema),
-      description: 'Each selected node is in one group: errors by size, and then the other states.',
-    },
-    total: { ...count, description: 'Number of selected nodes on all pages.' },
-    nodes: { ...listOf(jobNodeSchema), description: 'One page of the selected nodes, in the order of their groups.' },
-  }),
-);
-
-/** A node still shows its error after its run was dismissed or replaced, and while it is repeated. */
-function mayRerunFailed(
-  { state, rules, nowMs }: Reads,
-  caller: Caller | null,
-  job: JobRecord,
-  nodes: readonly JobNode[],
-): boolean {
-  const failed = nodes.filter((node) => node.state === 'failed');
-  if (failed.length === 0 || !actionsOfJob(caller, job).includes('rerun')) return false;
-  const sources = { state, rules, nowMs: nowMs(), openWorkOf: openWorkIn(state), onUnknownTimes: () => undefined };
-  const hasWork = (runner: JobRecord | undefined): boolean =>
-    runner !== undefined &&
-    findLatestFailures(sources, runner, job.perNode !== true).some(({ settled }) => settled === null);
-  if (job.perNode !== true) return hasWork(job);
-  const owing = failed.map(({ row }) => jobOnNode(job, row.node));
-  return owing.some((name) => state.lastKeys('notDone', `${name}\0`, 1).length > 0 && hasWork(state.job(name)));
-}
 
 const listNodes = route('GET /v1/jobs/:job/nodes', {
   id: 'listJobNodes',
@@ -118,31 +60,34 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
   },
   answers: { 200: [`The nodes. Without \`_end\`, the page has up to ${limits.nodesPerPage}.`, jobNodesSchema] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query, caller }, services: Reads) {
+  handle({ path, query, caller }, services: Reads & Pick<Services, 'nodeSurveys'>) {
     const { failing, no_success_since: since, q = '', group, _start: start = 0 } = query;
+    const { nodeSurveys, state } = services;
     const job = findJob(services, path.job);
     const sinceMs = since === undefined ? Number.POSITIVE_INFINITY : readPastTime(services, 'no_success_since', since);
-    const isWanted = ({ row, state }: JobNode): boolean =>
-      (failing !== true || state === 'failed') &&
-      (row.lastSuccess?.atMs ?? 0) < sinceMs &&
-      row.node.toLowerCase().includes(q.toLowerCase());
-    function* read() {
-      const all = yield* services.state.forPageInSlices(readJobNodes(services, job));
-      const groups = groupNodes(all.filter(isWanted)).filter(({ id }) => group === undefined || id === group);
-      const selected = groups.flatMap(({ nodes }) => nodes);
-      const counts = nodeStates.map((state) => [state, all.filter((node) => node.state === state).length]);
-      return {
-        job: job.name,
-        per_node: job.perNode === true,
-        totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
-        actions: mayRerunFailed(services, caller, job, all) ? (['rerun_failed_nodes'] as const) : [],
-        trouble: troubleOf(all),
-        groups: groups.map((one) => nodeGroupJson(services.state, caller, job, one)),
-        total: selected.length,
-        nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),
-      };
-    }
-    return replyInSlices(services, read());
+    const isWanted = (node: JobNode): boolean =>
+      (failing !== true || node.state === 'failed') &&
+      (node.row.lastSuccess?.atMs ?? 0) < sinceMs &&
+      node.row.node.toLowerCase().includes(q.toLowerCase());
+    const key = JSON.stringify([failing, since, q, group, actionsOfJob(caller, job)]);
+    const tableOf = (survey: NodeSurvey): NodeTable =>
+      survey.table(key, (nodes) => makeTable(services, caller, job, nodes, { isWanted, group }));
+    const rowsOf = ({ nodes }: NodeTable) => nodes.slice(start, query._end ?? start + limits.nodesPerPage);
+    const pageOf = (table: NodeTable, rows: readonly JobNode[] = rowsOf(table)) => ({
+      ...table.summary,
+      nodes: rows.map((node) => jobNodeJson(job, node)),
+    });
+    return ({ reply }) => {
+      const awaitNewSurvey = (): void => nodeSurveys.readNew(job, (survey) => reply(() => pageOf(tableOf(survey))));
+      nodeSurveys.readRecent(job, (survey, isEarlier) =>
+        reply(() => {
+          const table = tableOf(survey);
+          if (!isEarlier) return pageOf(table);
+          const rows = state.forPage(() => judgeAgain(services, job, table, rowsOf(table), isWanted));
+          return rows === null ? awaitNewSurvey : pageOf(table, rows);
+        }),
+      );
+    };
   },
 });
 
