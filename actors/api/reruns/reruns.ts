@@ -44,6 +44,7 @@ import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
 import { notesOnNewRun } from '../runs/new-run-notes.ts';
 import { anywayFlag, readAnyway } from '../runs/permission.ts';
+import { readWaitMs, waitParameterFor } from '../runs/run-details.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -383,11 +384,20 @@ const getRerun = route('GET /v1/reruns/:rerun', {
   id: 'getRerun',
   summary: 'Get the progress of a rerun, and the result of each step.',
   access: 'viewer of their jobs',
-  query: { steps: stepChoice },
+  query: { steps: stepChoice, wait: waitParameterFor('rerun') },
   answers: { 200: ['The rerun.', rerunSchema] },
   errors: ['query_invalid', 'rerun_not_found'],
-  handle: ({ path, query, caller }, services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after'>) =>
-    shownRerun(services, caller, findRerun(caller, services, path.rerun), query.steps),
+  handle(
+    { path, query, caller, call },
+    services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after' | 'stateWaiters'>,
+  ) {
+    const found = findRerun(caller, services, path.rerun);
+    const waitMs = readWaitMs(call.query);
+    if (waitMs === null || found.rerun.endedAtMs !== null) return shownRerun(services, caller, found, query.steps);
+    const hasEnded = (): boolean => services.state.get('reruns', rerunKey(found.rerun.id))?.endedAtMs !== null;
+    const show = () => shownRerun(services, caller, findRerun(caller, services, path.rerun), query.steps);
+    return ({ reply }) => call.onAborted(services.stateWaiters.begin(hasEnded, waitMs, () => reply(show)));
+  },
 });
 
 function shownRerun(
