@@ -57,6 +57,10 @@ function requireOf(filename: string): (id: string) => unknown {
     ofNode ??= createRequire(filename);
     return ofNode(id);
   };
+  if (filename.endsWith(join('detect-libc', 'lib', 'detect-libc.js')))
+    // It only starts a program if no file shows which C library the system has.
+    return (id) =>
+      id === 'child_process' ? new Proxy({}, { get: (_, name) => Reflect.get(Object(load(id)), name) }) : load(id);
   if (!filename.endsWith(join('lmdb', 'dist', 'index.cjs'))) return load;
   return (id) => (unusedByLmdb.has(id) ? {} : load(id));
 }

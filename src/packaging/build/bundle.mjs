@@ -32,7 +32,6 @@ const codeCache = 'src/platform/code-cache';
 const commandLine = 'src/cli/main';
 const forCommands = {
   chunkFolder: 'commands',
-  plugins: [lazyBuiltins],
   // Finding and reading a file takes longer than running its code, so what most commands need is in a single one.
   codeSplitting: { groups: [{ name: 'client', minShareCount: 20 }] },
 };
@@ -101,7 +100,7 @@ export async function bundle(dist, target) {
  * Nodes and the command line get separate copies of the modules that they share. A copy has all that any of its entry points
  * uses, so each would otherwise load code that only the other runs.
  */
-async function writeScripts(rolldown, dist, target, entries, { chunkFolder, plugins = [], codeSplitting }) {
+async function writeScripts(rolldown, dist, target, entries, { chunkFolder, codeSplitting }) {
   const bundled = await rolldown({
     ...reading,
     external: (id, importer) => reading.external(id) || (importer !== undefined && id.endsWith(`/${commandLine}.js`)),
@@ -115,7 +114,7 @@ async function writeScripts(rolldown, dist, target, entries, { chunkFolder, plug
       lazyYaml,
       plainExports,
       statementLines,
-      ...plugins,
+      lazyBuiltins,
       ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
     ],
     // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.

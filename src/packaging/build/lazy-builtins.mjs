@@ -1,12 +1,16 @@
-/** Our named imports, and Commander's of `child_process`. The bundle only ever reads properties of these variables. */
+/**
+ * Our named imports, and Commander's of `child_process`. The bundle only ever reads properties of these variables. A default
+ * import is left alone: the next statement copies its properties.
+ */
 const loading =
-  /^(\s*(?:let node_\w+|const childProcess) = )(require\("node:(?:child_process|crypto|fs\/promises|tls|zlib)"\));/gm;
+  /^(\s*(?:let node_\w+|const childProcess) = )(require\("node:(?:child_process|crypto|fs\/promises|https?|tls|zlib)"\));(?!\s*node_\w+ = )/gm;
 
 /**
- * A plugin for rolldown that loads large modules of Node.js at their first use. Most commands import them, but only need
- * them for HTTPS or for compressed files.
+ * A plugin for rolldown that loads large modules of Node.js at their first use. Most commands and threads import them, but
+ * only need them for TLS, for compressed files or to start a program. They are part of Node.js, so no upgrade replaces them.
  */
 export const lazyBuiltins = {
   name: 'lazy-builtins',
-  renderChunk: (code) => code.replace(loading, '$1new Proxy({}, { get: (_, name) => $2[name] });'),
+  renderChunk: (code) =>
+    code.replace(loading, '$1new Proxy({}, { get: (found, name) => (found[name] ??= $2[name]) });'),
 };
