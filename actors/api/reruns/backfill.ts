@@ -154,7 +154,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
 
 function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
   const dueTimes = dueTimesOf(services, job, range);
-  const results = statesOf(services, job, dueTimes);
+  const results = services.state.forPage(() => statesOf(services, job, dueTimes));
   const repetitionOf = repetitionsOf(services, job.name);
   const waiting = new Map(services.state.openWork(job.name).map((work) => [work.scheduledAtMs, work]));
   return dueTimes.map(({ instant, offsetSeconds }) => {

@@ -69,6 +69,8 @@ import { attemptStateNames } from './run-schemas.ts';
 import { heldTimes } from './running.ts';
 
 export const limits = {
+  /** Number of attempts that `latest` selects. Commands show up to five, which needn't have started in this order. */
+  latestAttempts: 20,
   /**
    * Maximum total size of the outputs in one list of attempts, in bytes. This is enough for 100 outputs of the
    * default maximum size.
@@ -114,6 +116,7 @@ const listAttempts = route('GET /v1/jobs/:job/executions', {
       },
       _start: { ...count, description: 'Number of attempts to skip. There is no `_end`: the rest is returned.' },
     }),
+    latest: { ...flag, description: `Only the latest ${limits.latestAttempts} attempts, and all that are running.` },
     ...withRun,
   },
   answers: { 200: ['The attempts, newest first.', listOf(listedAttemptSchema)] },
@@ -147,7 +150,7 @@ const listAttempts = route('GET /v1/jobs/:job/executions', {
     };
     if (order === undefined) return ({ answerEach }) => answerEach([], 0);
     return ({ answerEach }) =>
-      runInSlices(readListedAttempts(state, job.name), services.after, (attempts) => {
+      runInSlices(readListedAttempts(state, job.name, query.latest === true), services.after, (attempts) => {
         // The sort is stable, so attempts with the same value remain in the order in which they are stored. The whole
         // list is then reversed, as in Dkron.
         const shown = attempts.filter(({ wiped }) => !wiped).sort(order);
@@ -161,14 +164,20 @@ const listAttempts = route('GET /v1/jobs/:job/executions', {
 const INSTANCES_PER_SLICE = 200;
 
 /** For a job with `per_node`, these are the latest attempt on each node, and all that are running. */
-function* readListedAttempts(state: StateReads, job: JobName): TimeSliced<readonly AttemptRecord[]> {
-  if (state.get('perNodeJobs', job) === undefined) return state.attemptsOfJob(job);
+function* readListedAttempts(state: StateReads, job: JobName, isLatest: boolean): TimeSliced<readonly AttemptRecord[]> {
+  if (state.get('perNodeJobs', job) === undefined)
+    return isLatest ? readLatestAttempts(state, job) : state.attemptsOfJob(job);
   const names = yield* readInstanceNames(state, job);
   const ofInstances = yield* mapInSlices(names, INSTANCES_PER_SLICE, (name) => {
     const running = state.openAttempts(name);
     return running.length > 0 ? running : state.lastAttemptsOfJob(name, 1);
   });
   return ofInstances.flat().sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+}
+
+function readLatestAttempts(state: StateReads, job: JobName): readonly AttemptRecord[] {
+  const ended = state.lastAttemptsOfJob(job, limits.latestAttempts).filter((one) => one.state.result !== 'running');
+  return [...ended, ...state.openAttempts(job)].sort((a, b) => (isEarlier(a, b) ? -1 : 1));
 }
 
 const getAttempt = route('GET /v1/jobs/:job/executions/:execution', {

@@ -107,7 +107,8 @@ const listDays = route('GET /v1/jobs/:job/days', {
         days: selected.map((day) => dayJson(zone, day)),
       };
     };
-    const reading = readDaysInSlices(services.state, services.rules, job, services.nowMs());
+    const { state, rules } = services;
+    const reading = state.forPageInSlices(readDaysInSlices(state, rules, job, services.nowMs()));
     return ({ answer }) => runInSlices(reading, services.after, (days) => answer(jsonOf(days)));
   },
 });

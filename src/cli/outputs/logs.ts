@@ -110,7 +110,7 @@ async function newestAttempt(client: ApiClient, job: string, host: CliHost): Pro
     host.output.error(`Output of ${shown} on ${visible(node)}, ${which}. For all nodes: carillon status ${shown}\n`);
     return execution;
   }
-  const [newest] = await attemptsOfRun(client, job);
+  const [newest] = await attemptsOfRun(client, job, 'latest');
   if (newest === undefined) {
     const stored = objectIn(await client.ask({ method: 'GET', path: jobPath(job), about: `job ${shown}` }));
     const hasRun = numberOf(stored, 'success_count') + numberOf(stored, 'error_count') > 0;

@@ -26,8 +26,10 @@ export async function isGone(client: ApiClient, name: string): Promise<boolean> 
 export async function attemptsOfRun(
   client: ApiClient,
   job: string,
+  which: 'all' | 'latest' = 'all',
 ): Promise<readonly Listed<'GET /v1/jobs/{job}/executions'>[]> {
-  const path = jobPath(job, '/executions?_sort=started_at&output_size_limit=0&run');
+  const query = `_sort=started_at&output_size_limit=0&run${which === 'latest' ? '&latest' : ''}`;
+  const path = jobPath(job, `/executions?${query}` as const);
   return objectsIn(await client.ask({ method: 'GET', path, about: `job ${visible(job)}` }));
 }
 

@@ -238,7 +238,7 @@ async function readLatestRunsText(
   const answer = await client.send({ method: 'GET', path: jobPath(job, '/why'), about: `job ${visible(job)}` });
   if (answer.status !== 200) return '';
   const latest = objectIn(answer);
-  const attempts = (await attemptsOfRun(client, job)).slice(0, latestAttempts);
+  const attempts = (await attemptsOfRun(client, job, 'latest')).slice(0, latestAttempts);
   const rows = attempts.map((one) => shortAttemptRow(one, host.clock.nowMs(), time));
   const table =
     rows.length === 0

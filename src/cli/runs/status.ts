@@ -89,7 +89,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const job = objectIn(answer);
     const nodes = await readJobNodes(client, name);
     // On many nodes, the latest attempts are an arbitrary sample, and there may be thousands.
-    const attempts = nodes === null ? await attemptsOfRun(client, name) : [];
+    const attempts = nodes === null ? await attemptsOfRun(client, name, 'latest') : [];
     const latest = objectIn(await client.ask(briefWhy(name)));
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);

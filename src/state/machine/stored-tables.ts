@@ -48,10 +48,15 @@ export class StoredTables implements TableReader {
     this.scanRange(table, from == null ? range : { ...range, from: tableKey(table, from) }, visit, known);
   }
 
-  /** Like `scan`, for readers that only decode a part of each record. The bytes are valid until the next read. */
-  scanEncoded(table: Table, prefix: string, visit: (bytes: Uint8Array) => boolean, from = prefix): void {
+  /** Like `scan`, for readers that only decode a part of most records. The bytes are valid until the next read. */
+  scanEncoded<Name extends Table>(
+    table: Name,
+    prefix: string,
+    visit: (bytes: Uint8Array, decode: () => RecordOf<Name>) => boolean,
+    from = prefix,
+  ): void {
     const range = { from: tableKey(table, from), to: prefixRange(table, prefix).to, isBorrowed: true };
-    this.store.range(range, (_, bytes) => visit(bytes));
+    this.store.range(range, (key, bytes) => visit(bytes, () => this.decode(table, keyText(key), key, bytes)));
   }
 
   single<Name extends Single>(name: Name): SingleOf<Name> | undefined {

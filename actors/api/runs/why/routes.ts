@@ -177,7 +177,7 @@ function* explainJob(
   const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
   const changes =
     changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
-  const job = new JobTimes(services, name, changes, { timezone: query.timezone });
+  const job = services.state.forPage(() => new JobTimes(services, name, changes, { timezone: query.timezone }));
   const atMs =
     (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
     reject(

@@ -16,7 +16,7 @@ import {
 } from '../records.ts';
 import { hasSucceeded, isRunResult } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
-import { decodeRun, peekScheduledResult } from '../storage/run-codec.ts';
+import { peekScheduledResult } from '../storage/run-codec.ts';
 import type { OutcomeRange } from './history-records.ts';
 import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
 
@@ -45,9 +45,9 @@ export function readOutcomes(
     addRun(ranges, run, true);
     return true;
   };
-  const addEncoded = (bytes: Uint8Array): boolean => {
+  const addEncoded = (bytes: Uint8Array, decode: () => Run): boolean => {
     const scheduled = peekScheduledResult(bytes);
-    if (scheduled === null) addRun(ranges, decodeRun(bytes), true);
+    if (scheduled === null) addRun(ranges, decode(), true);
     else addScheduledResult(ranges, scheduled);
     return true;
   };

@@ -57,3 +57,24 @@ it('short pages have the runs of a long one, and the total of all', () => {
   expect(pages.flatMap((page) => JSON.parse(textOf(page)))).toEqual(JSON.parse(textOf(read('_end=100'))));
   for (const page of [...pages, read('_end=0')]) expect(page.headers).toContainEqual(['X-Total-Count', '60']);
 });
+
+it('the latest attempts of a job include an earlier one that is still running, and cost the same with a longer history', () => {
+  const [few, many] = [30, 60].map((runs) => {
+    const { api, state, run } = start(1);
+    for (let at = 0; at < runs; at += 1) run('job-0', false);
+    const read = (query: string) => JSON.parse(textOf(api.send('GET', `/v1/jobs/job-0/executions?${query}`)));
+    const before = state.store.reads + state.store.visits;
+    const latest = read('latest');
+    const cost = state.store.reads + state.store.visits - before;
+    expect(latest).toEqual(read('').slice(0, 20));
+    state.run('job-0');
+    for (let at = 0; at < 25; at += 1) {
+      state.run('job-0');
+      for (const attempt of state.running('job-0').slice(1)) state.finish(attempt, 'success');
+    }
+    const all = read('');
+    expect(read('latest')).toEqual([...all.slice(0, 20), all[25]]);
+    return cost;
+  });
+  expect(many).toBe(few);
+});
