@@ -90,7 +90,8 @@ async function runFiles(folder, paths, condition) {
     FLIP: String(condition?.number),
     FLIP_REPORT: report,
   };
-  const limited = ['-c', `ulimit -t ${limits.cpuSeconds} && exec "$0" "$@"`, process.execPath];
+  const cpuSeconds = condition === undefined ? 'unlimited' : limits.cpuSeconds;
+  const limited = ['-c', `ulimit -t ${cpuSeconds} && exec "$0" "$@"`, process.execPath];
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=./test/campaigns/flip-reporter.mjs'];
   const bail = condition === undefined ? [] : ['--bail=1'];
   const settings = { cwd: root, env, detached: true, stdio: 'ignore' };
