@@ -267,7 +267,8 @@ const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean):
 function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] {
   const { problems, runs } = ledger;
   const job = ledger.job(run.job);
-  const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run) && !isBesideUndoneWork(ledger, run);
+  const hasDoneWork = run.result === 'succeeded' || run.completesWork === true;
+  const hasSucceeded = hasDoneWork && !isTrialRun(run) && !isBesideUndoneWork(ledger, run);
   const isOfRun = ({ attemptId }: { readonly attemptId: string }): boolean =>
     runs.attemptsOfRun(run).some(({ stamp, node }) => attemptId === attemptIdOf(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;

@@ -123,6 +123,13 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     script.apply({ type: 'deleteExecutions', name: a });
     script.end(a, 'failed');
   },
+  'a late report leaves a run failed on another node'(script) {
+    script.setJob(a);
+    script.run(a, ['n0', 'n1']);
+    const attempts = script.running(a);
+    script.end(a, 'lost');
+    for (const attempt of attempts.slice(1)) script.finish(attempt, 'success');
+  },
   'a due time that waits for the hours is skipped'(script) {
     script.setJob(a, { hours: '22:00-05:00' });
     script.due(a, { targets: [], isOutsideHours: true });

@@ -80,7 +80,8 @@ function endsSince(ledger: Ledger, parent: JobRecord, sinceMs: WallMs): readonly
       return true;
     // Without children, a run doesn't store the length of its cycle.
     const purpose = run.purpose ?? { ...work, gapMs: currentGapMs(parent) };
-    ends.push({ purpose, outcome: hadNothingToDo(run) ? 'idle' : statusOfResult(result), runStamp, endedAtMs });
+    const status = run.completesWork === true ? 'success' : statusOfResult(result);
+    ends.push({ purpose, outcome: hadNothingToDo(run) ? 'idle' : status, runStamp, endedAtMs });
     return true;
   });
   for (const { purpose, state, wasDone, recordedMs } of notDoneRuns(ledger.runs.reads, parent.name, 'limited'))

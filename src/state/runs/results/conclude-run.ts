@@ -12,6 +12,7 @@ import { withDebt } from '../absences/absences.ts';
 import { awaitsAll, childrenOf } from '../chains/after.ts';
 import type { ChildStart, WorkEnd } from '../chains/apply-after.ts';
 import { dropBlockedCycle, dropManualResults, passOn } from '../chains/apply-after.ts';
+import { runsFor } from '../chains/parent-nodes.ts';
 import { passOnParts, withParentParts } from '../chains/parent-parts.ts';
 import { listPartlyDone, partsEnded } from '../chains/partly-done-steps.ts';
 import { copyRepairedParts } from '../chains/passed-results.ts';
@@ -205,10 +206,13 @@ function tellChildren(
   // If the job had no children when the run began, the length of its cycle wasn't stored.
   const lacksGap = run.purpose === undefined;
   const purpose = lacksGap ? { ...ended.purpose, gapMs: currentGapMs(job) } : ended.purpose;
+  // If a failed run completes the work with a late report, only the latest rerun leads the children to all its nodes.
+  const isRepaired = outcome === 'success' && run.result !== 'succeeded';
+  const last = isRepaired ? runsFor(ledger.reads, job, purpose).at(-1) : undefined;
   const end = {
     purpose,
     outcome,
-    runStamp: run.runStamp,
+    runStamp: (last ?? run).runStamp,
     endedAtMs: nowMs,
     isCorrection: lost !== undefined,
     stop: ended.stop,
@@ -246,8 +250,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       updateListed(ledger, ended, {});
       return null;
     case 'still_failed':
-      noteCorrectedFailure(ledger, ended);
-      return null;
+      return correctFailure(ledger, ended);
     case 'overturned':
       assert(isFailedResult(run.result), 'a failure must have such a result');
       noteFailure(ledger, ended, run.result);
@@ -321,12 +324,30 @@ function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }
 
-function noteCorrectedFailure(ledger: Ledger, ended: Ended): void {
+function correctFailure(ledger: Ledger, ended: Ended): 'success' | null {
   const { result } = ended.run;
   assert(isFailedResult(result), 'a failure must have such a result');
-  updateListed(ledger, ended, { state: result });
+  const nodes = isUpgradingFrom013(ledger) ? undefined : nodesAfterCorrection(ended);
+  if (nodes?.length === 0) {
+    noteSuccess(ledger, ended, wholeOf(ended.purpose));
+    markDone(ledger, ended);
+    ledger.runs.put({ ...ended.run, completesWork: true });
+    return 'success';
+  }
+  updateListed(ledger, ended, { state: result, ...(nodes && { nodes }) });
   const job = ledger.job(ended.job.name);
   if (job?.failure?.forMs === ended.purpose.forMs) ledger.changeProgress(job, { status: statusOfResult(result) });
+  return null;
+}
+
+/** Reruns may have repaired other nodes of the run since, so a late report only changes what its own node owes. */
+function nodesAfterCorrection({ run, lost, listed }: Ended): readonly NodeName[] | undefined {
+  if (listed?.nodes === undefined || lost?.failedNodes === undefined || run.failedNodes === undefined) return undefined;
+  const before = new Set(lost.failedNodes);
+  const after = new Set(run.failedNodes);
+  const remaining = listed.nodes.filter((node) => after.has(node) || !before.has(node));
+  const added = run.failedNodes.filter((node) => !before.has(node));
+  return [...new Set([...remaining, ...added])].sort();
 }
 
 /** The children have already started after the supposed success, so a rerun must not start them again. */
@@ -357,7 +378,7 @@ export function isAbandoned(job: JobRecord, run: Run): boolean {
 function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<NotDoneRun>): void {
   const nodes = missingNodes(run, purpose, listed);
   if (listed !== undefined)
-    addNotDone(ledger, withParentParts(ledger, { ...listed, ...changes, ...(nodes && { nodes }) }));
+    addNotDone(ledger, withParentParts(ledger, { ...listed, ...(nodes && { nodes }), ...changes }));
 }
 
 /** The nodes that have succeeded before the stop have done their part. */

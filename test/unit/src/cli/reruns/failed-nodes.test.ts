@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { epoch, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { isInstanceName, nodeOfInstance } from '../../../../../src/state/jobs/instances/names.ts';
 import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
-import { ApiHarness, testMember } from '../../../../support/api/api-harness.ts';
+import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import { endAttempts, matchNodes, runInstances } from '../../../../support/state/fleet-jobs.ts';
@@ -167,6 +167,37 @@ it("--failed-nodes doesn't repeat a rollout where it had succeeded before a reru
   finish('db-3');
   await again();
   expect(finish()).toEqual(['db-3 dry=no']);
+});
+
+describe('a late success of a lost node, after a rerun has repaired another one,', () => {
+  async function repairFirstNode(failing: readonly string[]) {
+    const world = await start();
+    const { state, post, runOnAll, assign, run, finish } = world;
+    post('/v1/jobs', { name: 'upload', after: 'purge', placement: 'parent', command: 'work' });
+    await runOnAll('no');
+    const attempts = assign();
+    const lost = attempts.filter(({ node }) => node === 'db-3');
+    for (const attempt of lost) state.finish(attempt, 'lost');
+    finish(...failing);
+    await run('--node', 'db-1');
+    expect(finish()).toEqual(['db-1 dry=no']);
+    for (const attempt of lost) state.finish(attempt, 'success');
+    return world;
+  }
+
+  it("doesn't make that node owe the work again", async () => {
+    const { cli, finish } = await repairFirstNode(['db-1', 'db-2']);
+    await cli('rerun', 'purge', '--run');
+    expect(finish()).toEqual(['db-2 dry=no']);
+  });
+
+  it('completes the work if no other node owes it', async () => {
+    const { api, state, assign } = await repairFirstNode(['db-1']);
+    expect(state.job('purge')).toMatchObject({ status: 'success', failure: null, notDone: null });
+    expect(assign().map(({ job, node }) => `${job} on ${node}`)).toEqual(hosts.map((node) => `upload on ${node}`));
+    state.finishAll('upload');
+    expect(JSON.parse(textOf(api.send('GET', '/v1/problems'))).problems).toEqual([]);
+  });
 });
 
 describe('a job with per_node', () => {
