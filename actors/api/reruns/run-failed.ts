@@ -13,29 +13,25 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import type { StartRerun } from '../../../src/state/reruns/command-fields.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
-import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
+import type { PastRun } from '../../../src/state/reruns/past-runs.ts';
 import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';
 import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
-import { findPartlyDoneSteps } from '../../../src/state/runs/chains/partly-done-steps.ts';
 import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
-import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { allUndoneTotals } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { Caller } from '../access/authentication.ts';
 import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import {
-  checkOverrides,
   chosenNodes,
   type Running,
   type RunningInput,
   refuseOverrides,
   refuseWaitForInstances,
   running,
-  showJob,
 } from '../runs/runs.ts';
 import { openingTimeOf } from '../schedules/opening-time.ts';
 import { headerText } from '../server/errors.ts';
@@ -43,7 +39,7 @@ import type { Header } from '../server/http.ts';
 import { refuse } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob, untaggedRule } from '../server/services.ts';
-import { type FailedNodes, findFailedNodes, matchingNodes, selectorFor, stillRunning } from './failed-nodes.ts';
+import { findFailures, matchingNodes, runsOnSeveralNodes, selectorFor, sourcesOf } from './failed-nodes.ts';
 import { failedNodesPlan, groupByInput, workOfStep } from './failed-nodes-plan.ts';
 import { pauseTestFor } from './passed-pauses.ts';
 import { stepsOf } from './rerun-json.ts';
@@ -59,9 +55,6 @@ const limits = {
 type Repeating = Running & Pick<Services, 'after'>;
 type Permission = Pick<StartRerun, 'permission'>;
 type Failures = readonly [JobRecord, readonly PastRun[]];
-type Repair =
-  | { readonly type: 'continuation'; readonly run: Pick<FailedNodes, 'nodes' | 'series' | 'input'> }
-  | { readonly type: 'rerun'; readonly planning: TimeSliced<RerunPlan | string> };
 
 const onlyNodes = optional({
   ...listOf(text),
@@ -83,10 +76,8 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     const job = findJobToStart(services, input.caller, input.path.job);
     if (job.perNode === true) refuseWaitForInstances(input, job);
     const nodes = chosenNodes(input.caller, job, input.body.nodes);
-    const repair = chooseRepair(services, input.caller, job, nodes);
-    const permission = readAnyway(input.body);
-    if (repair.type === 'continuation') return showJob(input, services, job, { ...repair.run, ...permission });
-    return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan, permission));
+    const planning = planRepair(services, input.caller, job, nodes);
+    return withPlan(services, job, planning, (plan) => startPlan(input, services, job, plan, readAnyway(input.body)));
   },
 });
 
@@ -103,15 +94,13 @@ const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
     const job = findJobToStart(services, caller, path.job);
     if (job.disabled) refuse('run_invalid', disabledText(job));
     if (job.heartbeat !== null) refuse('run_invalid', `job ${job.name} is a heartbeat, which Carillon doesn't run`);
-    const repair = chooseRepair(services, caller, job, chosenNodes(caller, job, body.nodes));
-    const opensAt = openingTimeOf(services.rules, job, services.nowMs());
-    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], opens_at: opensAt };
-    return withPlan(services, job, repair.planning, (plan) => ({
+    const planning = planRepair(services, caller, job, chosenNodes(caller, job, body.nodes));
+    return withPlan(services, job, planning, (plan) => ({
       runs: groupByInput(
         plan.steps.filter((step) => jobOfInstance(step.job) === jobOfInstance(job.name)).map(workOfStep),
       ),
       left_out: describePlan(services, job.name, plan),
-      opens_at: opensAt,
+      opens_at: openingTimeOf(services.rules, job, services.nowMs()),
     }));
   },
 });
@@ -120,33 +109,33 @@ export const failedNodeRoutes = [runOnFailedNodes, planOnFailedNodes];
 
 const disabledText = ({ name }: JobRecord): string => refusalOf(name, because('job_disabled', name)).message;
 
-/** Decides how the work is repeated, and changes nothing. `nodes`: the chosen instances, or undefined for all. */
-function chooseRepair(
+/** `nodes`: the chosen instances, or undefined for all. */
+function planRepair(
   services: Repeating,
   caller: Caller | null,
   job: JobRecord,
   nodes: readonly NodeName[] | undefined,
-): Repair {
-  if (job.perNode === true) return { type: 'rerun', planning: planInstances(services, caller, job, nodes) };
-  const isDivided = selectorFor(job).maxNodes(untaggedRule(services)) !== 1;
-  const failures = findLatestFailures(sourcesOf(services), job, isDivided);
-  const found = findFailedNodes(services, job);
-  // Only a rerun waits for the nodes that are still away.
+): TimeSliced<RerunPlan | string> {
+  if (job.perNode === true) return planInstances(services, caller, job, nodes);
+  const members = runsOnSeveralNodes(services, job) ? services.cluster.regionMembers() : [];
+  const planner = plannerFor(services, caller, job, matchingNodes(members, selectorFor(job)));
+  return planLatestFailures(sourcesOf(services), [[job, findFailures(services, job)]], planner);
+}
+
+/** Says why a job has nothing to repeat. */
+function describeNoFailure(services: Repeating, job: JobRecord): string {
+  const { state, cluster } = services;
+  const hint = earlierWorkHint(services, job);
+  if (job.perNode === true) return `is failing on no node${hint}`;
+  if (job.openRuns > 0) return 'is still running';
+  if (job.successCount + job.errorCount === 0) return `has not run yet${hint}`;
+  const latest = state.run({ job: job.name, runStamp: job.latestRun });
   const needsAll = selectorFor(job).maxNodes(untaggedRule(services)) === UNLIMITED;
-  const lacksNodes = needsAll && typeof found !== 'string' && absentAmong(services, found.nodes).length > 0;
-  if (failures.some((run) => lacksNodes || needsRerun(services, job, found, run))) {
-    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), selectorFor(job)) : [];
-    const planner = plannerFor(services, caller, job, ownNodes);
-    return { type: 'rerun', planning: planLatestFailures(sourcesOf(services), [[job, failures]], planner) };
-  }
-  if (typeof found === 'string')
-    return refuse(
-      'run_invalid',
-      `job ${job.name} ${found}${found === stillRunning ? '' : earlierWorkHint(services, job)}`,
-    );
-  const { runStamp: _, hasSeveral: __, ...run } = found;
-  if (run.input !== undefined) checkOverrides(services.state, caller, job, run.input);
-  return { type: 'continuation', run };
+  if (latest?.result !== 'succeeded' || !needsAll) return `is failing on no node${hint}`;
+  const included = new Set(state.attemptsByRun(latest).map(({ node }) => node));
+  const leftOut = matchingNodes(cluster.regionMembers(), selectorFor(job)).filter((node) => !included.has(node));
+  if (leftOut.length === 0) return `has succeeded on all nodes${hint}`;
+  return `has failed on no node, but its latest run didn't include ${describeNames(leftOut)}: choose these nodes, or run it on all${hint}`;
 }
 
 function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
@@ -157,31 +146,6 @@ function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
   return hasWork || hasPlans
     ? `. Earlier runs are not done, though. To repeat them: carillon rerun --not-done --job ${name}`
     : '';
-}
-
-const sourcesOf = ({ state, rules, nowMs }: Repeating) => ({
-  state,
-  rules,
-  nowMs: nowMs(),
-  openWorkOf: openWorkIn(state),
-  onUnknownTimes: () => undefined,
-});
-
-/**
- * If only the job's latest run has failed, it is continued directly, because that can also replace nodes that are offline,
- * and add new nodes to a rollout. Returns whether this would miss the given work, or some of its input.
- */
-function needsRerun({ state }: Repeating, job: JobRecord, found: FailedNodes | string, run: PastRun): boolean {
-  if (found === stillRunning)
-    return state.openRuns(job.name).every((open) => (purposeOf(open)?.forMs ?? open.scheduledAtMs) < run.purpose.forMs);
-  if (typeof found === 'string' || findPartlyDoneSteps(state, job, run.purpose).length > 0) return true;
-  const latest = state.run({ job: job.name, runStamp: found.runStamp });
-  if (latest === undefined) return true;
-  const work = purposeOf(latest);
-  // No rerun repeats a trial.
-  if (work === null) return run.purpose.forMs > latest.scheduledAtMs;
-  const hasOutsideInput = (run.input?.delivery ?? run.input?.isData) !== undefined;
-  return hasOutsideInput || !isSameWork(work, run.purpose) || (run.blockedBy ?? []).length > 0;
 }
 
 /** Whoever may run a job on all of its nodes may also repeat the run of one of them. */
@@ -237,7 +201,7 @@ function withPlan<Body>(
     if (typeof plan === 'string') return refuse('run_invalid', plan);
     if (plan.steps.length > 0) return plan;
     const reasons = describeLeftOut(job.name, plan).join('; ');
-    return refuse('run_invalid', reasons || `job ${job.name} is failing on no node${earlierWorkHint(services, job)}`);
+    return refuse('run_invalid', reasons || `job ${job.name} ${describeNoFailure(services, job)}`);
   };
   return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => use(check(plan))));
 }

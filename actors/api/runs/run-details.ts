@@ -78,7 +78,7 @@ const runProperties = {
   failed_nodes: optional({
     ...listOf(text),
     description:
-      'The nodes on which `POST /v1/jobs/{job}/run-failed` repeats this run. Omitted if there are none, if the job has run again, or if it runs on a single node.',
+      'The nodes on which `POST /v1/jobs/{job}/run-failed` repeats this run. Omitted if there are none, if the job has later work, or if it runs on a single node.',
   }),
 };
 const output = {

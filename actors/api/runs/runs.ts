@@ -241,7 +241,8 @@ function checkAvailability(
   return [`${absence}. To complete the run later: carillon rerun ${job.name} --failed-nodes`, ...ofPauses];
 }
 
-type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;
+/** `nodes`: the chosen instances of a job with `per_node`. */
+type Wish = Omit<ManualRunRequest, 'name' | 'tags'> & { readonly nodes?: readonly NodeName[] };
 
 /** Starts a run and, with `awaitsEnd`, waits for its end. Then `make` returns the reply for the stamp of the run. */
 const startRun =
@@ -268,7 +269,7 @@ const startRun =
 export type RunningInput = Pick<Input<'job', QueryValues<typeof running.query>>, 'path' | 'query' | 'caller' | 'call'>;
 
 /** Starts a run, and responds with the job. */
-export function showJob(
+function showJob(
   { query, call }: RunningInput,
   services: Running,
   job: JobRecord,
@@ -407,7 +408,7 @@ export function jsonBody(body: Uint8Array): JsonObject | null {
   }
 }
 
-export function checkOverrides(state: Services['state'], caller: Caller | null, job: JobRecord, input: RunInput): void {
+function checkOverrides(state: Services['state'], caller: Caller | null, job: JobRecord, input: RunInput): void {
   const failure = refuseOverrides(state, caller, job, input);
   if (failure !== null) throw new Refusal(failure);
 }

@@ -40,7 +40,7 @@ export const limits = {
 } as const;
 
 /** A request to run a job now. */
-export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series' | 'permission'>;
+export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'permission'>;
 
 /** What decides when the changes of a request get their turn. */
 interface RequestLoad {
@@ -295,12 +295,10 @@ export class ActorWrites<Message> implements Writes {
     return true;
   }
 
-  #run({ name, tags, input, key, nodes, series, permission }: ManualRunRequest, done: Done<Stamp>): void {
+  #run({ name, tags, input, key, permission }: ManualRunRequest, done: Done<Stamp>): void {
     const given = {
       ...(input === undefined ? {} : { input }),
       ...(key === undefined ? {} : { key }),
-      ...(nodes === undefined ? {} : { nodes }),
-      ...(series === undefined ? {} : { series }),
       ...(permission === undefined ? {} : { permission }),
     };
     this.#pace(

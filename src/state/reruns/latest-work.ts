@@ -18,7 +18,7 @@ import { workKey } from './triggered-work.ts';
 
 /* Finds what a run on the failed nodes repeats: the latest work of each node, unless it is done or was dismissed. */
 
-type Sources = PastRunSources & { readonly state: Pick<StateReads, 'lastKeys'> };
+type Sources = PastRunSources & { readonly state: Pick<StateReads, 'lastKeys' | 'waitingWork'> };
 
 /** What is stored about one piece of a job's work. */
 interface Piece {
@@ -74,9 +74,12 @@ function readPieces({ state }: Sources, job: JobRecord, request: NotDoneRun | un
   const add = (work: WorkRef, known: Partial<Piece>): void => {
     pieces.set(workKey(job.name, work), { ...pieceOf(work), ...known });
   };
+  // Tonight's run may already wait for its hours, while last night's is still to be completed.
+  const waiting = job.openRuns === 0 ? [] : state.waitingWork(job.name);
+  const held = new Set(waiting.flatMap(({ awaits, runStamp }) => (awaits === undefined ? [] : runStamp)));
   for (const run of state.runs(job.name)) {
     const work = purposeOf(run);
-    if (work !== null) add(work, { runs: [...pieceOf(work).runs, run] });
+    if (work !== null && !held.has(run.runStamp)) add(work, { runs: [...pieceOf(work).runs, run] });
   }
   for (const listed of latestNotDone(state, job.name)) add(listed.purpose, { listed });
   for (const run of state.list('runs', absentRuns(job.name)).filter(isDueTime)) {

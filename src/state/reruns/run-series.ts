@@ -3,6 +3,8 @@ import { isPart } from '../runs/launch/purposes.ts';
 import type { AttemptRecord, Run, RunRef } from '../runs/records.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
 
+/* Upgrading from 0.13: see `runSeries`. */
+
 const hasSeries = ({ rollout }: JobRecord, { input }: Pick<Run, 'input'>): boolean =>
   rollout !== null && input?.node === undefined;
 

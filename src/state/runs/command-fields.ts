@@ -65,7 +65,7 @@ export const runFields = record({
   input: later(runInput),
   /** The client's `Idempotency-Key`. */
   key: later(text()),
-  /** The series that the run continues, if it is a rerun on failed nodes. */
+  /** Upgrading from 0.13: the series that the run continues, if it is a rerun on failed nodes. */
   series: later(runSeries),
   cordonedNode,
   /** The matching nodes that are away. The run doesn't wait for them. */

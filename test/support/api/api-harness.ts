@@ -636,19 +636,17 @@ export class ApiHarness {
   }
 
   #run(request: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void {
-    const { name, tags, input, key, nodes, series } = request;
+    const { name, tags, input, key } = request;
     this.runs.push(request);
     const failure = this.#takeFailure();
     this.state.nowMs = wallMs(this.state.nowMs + 1_000);
-    const isOnline = (node: NodeName): boolean =>
-      this.members.some(({ name, status }) => name === node && status === 'alive');
-    const wanted = input?.node === undefined ? (nodes?.filter(isOnline) ?? ['n0']) : [input.node];
+    const wanted = [input?.node ?? 'n0'];
     const targets = withAllowLists([testMember, ...this.members], this.state.reader.list('allowLists')).some((member) =>
       isServed(tags, member.tags),
     )
       ? wanted
       : [];
-    const result = failure === null ? this.state.run(name, targets, input, key, series, this.#by) : null;
+    const result = failure === null ? this.state.run(name, targets, input, key, undefined, this.#by) : null;
     if (failure !== null) done(failure);
     else if (result?.type !== 'launched') done(refusal(result));
     else if (awaitEnd) {

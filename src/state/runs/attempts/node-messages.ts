@@ -281,9 +281,8 @@ export const manualRun = {
   ),
   /** The client's `Idempotency-Key`. */
   key: optional(text()),
-  /** If set, the latest run is repeated, but only on these nodes. The tags of the job are ignored. */
+  /** Upgrading from 0.13: that release repeats the latest run on these nodes, as a part of this series. */
   nodes: optional(listOf(text<NodeName>())),
-  /** For a rerun on some nodes: the first run that it repeats, and the nodes that have succeeded since then. */
   series: optional(runSeries),
   permission: optional(startPermission),
 };

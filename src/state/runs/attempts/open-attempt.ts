@@ -6,6 +6,7 @@ import { usesLastSuccess } from '../../jobs/definition/counted-days.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { neededTags, withOverrides } from '../../nodes/targets.ts';
 import { hasNotificationFor } from '../../notifications/notify-policy.ts';
@@ -86,7 +87,8 @@ export function openAttempt(ledger: Ledger, opening: Opening, target: Target, no
   if (heldUntilMs !== undefined) record.heldUntilMs = heldUntilMs;
   if (repeats !== undefined) record.repeats = repeats;
   if (isKept) record.keepsSlot = true;
-  ledger.runs.storeAttempt(withLastSuccess(ledger, job, withSeries(job, run)), record);
+  const begun = isUpgradingFrom013(ledger) ? withSeries(job, run) : run;
+  ledger.runs.storeAttempt(withLastSuccess(ledger, job, begun), record);
   planAttemptStarted(ledger.runs, run);
   const { retention } = job;
   const attemptsKept = job.attemptsKept + 1;

@@ -24,7 +24,7 @@ import { drawActiveRunsIntoLine, hasTurns } from '../turns/join-line.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
 import { completeInput, findGivenParams } from './given-params.ts';
-import { nodesToRepeat } from './missing-parts.ts';
+import { nodesToRepeat, passOnToSubstitutes } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
 import { appliesTo, awaitsManualTurn, isBehindOtherCycles, roomRules, startRules, takesTurns } from './rules.ts';
 
@@ -43,6 +43,7 @@ export function openRun(
     openDone(ledger, job, run, runStamp, out);
     return { type: 'starts', runStamp };
   }
+  if (origin.type === 'rerun' && origin.kind === 'failed_nodes') passOnToSubstitutes(ledger, job, run);
   const isBehindOtherRuns = awaitsManualTurn(ledger, request);
   if (isBehindOtherRuns) drawActiveRunsIntoLine(ledger, job);
   if (run.awaits !== undefined) {

@@ -30,7 +30,7 @@ export interface NewRun {
   readonly nowNs: WallNs;
   /** Without it, the run gets the default parameters. */
   readonly input?: RunInput | undefined;
-  /** The series that the run continues, if it is a rerun on failed nodes. */
+  /** Upgrading from 0.13: the series that the run continues, if it is a rerun on failed nodes. */
   readonly series?: RunSeries | undefined;
   /** The parent runs that triggered this run. */
   readonly follows?: readonly RunParent[] | undefined;

@@ -55,7 +55,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   return { type: 'launched', runStamp };
 }
 
-/** Lists a run on failed nodes as a rerun with one step, so that users can see its progress and stop it. */
+/** Upgrading from 0.13: lists a run on failed nodes as a rerun with one step, so that users can stop it. */
 function listAsRerun(ledger: Ledger, { job, runStamp }: RunRef, nowNs: WallNs): void {
   const run = ledger.runs.open({ job, runStamp });
   if (run === undefined) return;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
 import type { AttemptRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { rerunFailedNodes } from '../../../../support/api/failed-nodes.ts';
 
 type Ends = Readonly<Record<string, 'success' | 'failed' | 'lost'>>;
 type Step =
@@ -10,6 +11,7 @@ type Step =
   /** Reruns the job on failed nodes. Its rollout is stopped after the nodes in `ends`. */
   | { readonly rerunsOn: readonly string[]; readonly ends?: Ends }
   | { readonly rerunRefused: string }
+  | { readonly waitsFor: readonly string[] }
   /** The latest run, whose page offers a rerun on these nodes. */
   | { readonly offers: readonly string[] }
   /** Stops the current rerun before it has started on further nodes. */
@@ -33,13 +35,13 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
     job: { rollout },
     steps: [firstRun, firstRerun, { rerunsOn: ['n3', 'n4'] }],
   },
-  'leaves out these nodes even if a node was added': {
+  'leaves out a node that was added after the run': {
     job: { rollout },
     steps: [
       firstRun,
       { online: [...nodes, 'n5'] },
-      { rerunsOn: ['n2', 'n3', 'n4', 'n5'], ends: { n2: 'success', n3: 'failed' } },
-      { rerunsOn: ['n3', 'n4', 'n5'] },
+      { rerunsOn: ['n2', 'n3', 'n4'], ends: { n2: 'success', n3: 'failed' } },
+      { rerunsOn: ['n3', 'n4'] },
     ],
   },
   'leaves out these nodes even if their executions are no longer stored': {
@@ -60,7 +62,7 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
   },
   'ignores earlier runs that were repeated on another node': {
     job: { tags: { dc: 'dc1:1' }, on_lost: 'rerun' },
-    steps: [{ lostThenRepeated: ['n1', 'n2'] }, { run: { n3: 'failed' } }, { rerunsOn: ['n3'] }],
+    steps: [{ lostThenRepeated: ['n1', 'n2'] }, { run: { n3: 'failed' } }, { rerunsOn: ['any'] }],
   },
   'ignores earlier runs after the rollout was removed': {
     job: { rollout: { at_once: 3 } },
@@ -84,7 +86,7 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
   'leaves out a node whose lost execution is reported as succeeded after the first rerun': {
     job: { rollout },
     steps: [
-      { run: { n1: 'lost' } },
+      { run: { n1: 'lost', n2: 'failed' }, leftOut: ['n3', 'n4'] },
       { online: ['n2', 'n3', 'n4'] },
       { rerunsOn: ['n1', 'n2', 'n3', 'n4'], ends: { n2: 'success', n3: 'failed' } },
       { online: nodes },
@@ -120,17 +122,25 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
       { rerunsOn: ['n2', 'n3'], ends: { n2: 'success', n3: 'lost' } },
       { online: ['n1', 'n2', 'n4'] },
       { rerunsOn: ['n4'], ends: { n4: 'success' } },
-      { rerunRefused: 'has succeeded on all nodes' },
+      { rerunRefused: 'is failing on no node' },
     ],
   },
-  'includes failed nodes that were offline during an earlier rerun': {
+  "doesn't replace an offline node if it is no longer known where the job has succeeded": {
+    job: { tags: { dc: 'dc1:3' }, retention: { count: 1 } },
+    steps: [
+      { run: { n1: 'success', n2: 'failed', n3: 'failed' } },
+      { rerunsOn: ['n2', 'n3'], ends: { n2: 'success', n3: 'lost' } },
+      { online: ['n1', 'n2'] },
+      { rerunsOn: ['n3'] },
+    ],
+  },
+  'waits for a failed node that is offline, if the job needs each node': {
     job: {},
     steps: [
       { run: { n1: 'success', n2: 'failed', n3: 'failed', n4: 'success' } },
       { online: ['n1', 'n2', 'n4'] },
       { rerunsOn: ['n2', 'n3'], ends: { n2: 'success' } },
-      { online: nodes },
-      { rerunsOn: ['n3'] },
+      { waitsFor: ['n3'] },
     ],
   },
   'is offered until it has succeeded on all nodes': {
@@ -156,7 +166,7 @@ const cases: Readonly<Record<string, { readonly job: object; readonly steps: rea
   },
   'is not offered if the job runs on a single node': {
     job: { tags: { dc: 'dc1:1' } },
-    steps: [{ run: { n1: 'failed' } }, { offers: [] }, { rerunsOn: ['n1'] }],
+    steps: [{ run: { n1: 'failed' } }, { offers: [] }, { rerunsOn: ['any'] }],
   },
 };
 
@@ -164,8 +174,8 @@ class World {
   readonly #api = new ApiHarness();
   readonly #job: object;
 
-  constructor(job: object, isUpgraded: boolean) {
-    if (isUpgraded) this.#api.state.adoptRules();
+  constructor(job: object) {
+    this.#api.state.adoptRules();
     this.#job = {
       name: 'upgrade',
       schedule: '@manually',
@@ -183,11 +193,12 @@ class World {
       state.run('upgrade', [...Object.keys(step.run), ...(step.leftOut ?? [])]);
       this.#end(step.run);
     } else if ('rerunsOn' in step) {
-      expect(textOf(this.#rerun())).toContain('"name":"upgrade"');
-      expect(this.#api.runs.at(-1)?.nodes).toEqual(step.rerunsOn);
+      expect(rerunFailedNodes(this.#api, 'upgrade')).toEqual(step.rerunsOn);
       if (step.ends !== undefined) this.#end(step.ends);
     } else if ('rerunRefused' in step) {
       expect(textOf(this.#rerun())).toContain(`job upgrade ${step.rerunRefused}`);
+    } else if ('waitsFor' in step) {
+      expect(state.reader.list('work').map(({ node }) => node)).toEqual(step.waitsFor);
     } else if ('offers' in step) {
       const [{ run }] = JSON.parse(textOf(this.#api.send('GET', '/v1/executions?job=upgrade')));
       const { failed_nodes: offered = [] } = JSON.parse(textOf(this.#api.send('GET', `/v1/runs/${run}`)));
@@ -236,19 +247,16 @@ class World {
   }
 }
 
-describe.each([
-  ['a rerun on failed nodes', true],
-  ['a rerun on failed nodes, while a server may run an earlier release,', false],
-])('%s', (_, isUpgraded) => {
+describe('a rerun on failed nodes', () => {
   it.each(Object.entries(cases))('%s', (_, { job, steps }) => {
-    const world = new World(job, isUpgraded);
+    const world = new World(job);
     for (const step of steps) world.take(step);
   });
 });
 
 it('a rerun on failed nodes is offered again after it was stopped, even if it had only succeeded so far', () => {
-  const world = new World({ rollout: { at_once: 1 } }, true);
-  world.take({ run: { n1: 'failed' } });
+  const world = new World({ rollout: { at_once: 1, stop_after: 1 } });
+  world.take({ run: { n1: 'failed' }, leftOut: nodes.slice(1) });
   world.take({ rerunsOn: nodes });
   world.take({ stopsAfter: { n1: 'success' } });
   world.take({ offers: ['n2', 'n3', 'n4'] });

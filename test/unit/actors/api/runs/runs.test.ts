@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { ApiHarness, header, testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { rerunFailedNodes } from '../../../../support/api/failed-nodes.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
 const params = [
@@ -226,21 +227,20 @@ describe('a run on the failed nodes', () => {
   it('a run on the failed nodes includes those on which the rollout did not start', () => {
     const api = withNodes();
     expect(textOf(runFailed(api))).toContain('has not run yet');
-    api.state.run('deploy', ['n0', 'n1', 'n2']);
+    api.state.run('deploy', ['n0', 'n1', 'n2', 'n3']);
     expect(textOf(runFailed(api))).toContain('is still running');
     for (const attempt of api.state.running('deploy'))
       api.state.finish(attempt, attempt.node === 'n0' ? 'success' : 'failed');
-    expect(runFailed(api).status).toBe(200);
-    expect(api.runs.at(-1)?.nodes).toEqual(['n1', 'n2', 'n3']);
+    expect(rerunFailedNodes(api, 'deploy')).toEqual(['n1', 'n2', 'n3']);
   });
 
   it('a rollout whose job was disabled is a partial failure in every view, and can be completed', () => {
     const api = withNodes({ schedule: '@every 1h', rollout: { at_once: 1 } });
     const bodyOf = (method: string, target: string) => JSON.parse(textOf(api.send(method, target)));
-    const reason = 'not started on 2 more nodes, because the job was disabled';
+    const reason = 'not started on 3 more nodes, because the job was disabled';
     api.state.adoptRules();
     api.state.nowMs = wallMs(api.state.nowMs + 60_000);
-    api.state.launch('deploy', 0, ['n0', 'n1', 'n2']);
+    api.state.launch('deploy', 0, ['n0', 'n1', 'n2', 'n3']);
     api.send('POST', '/v1/jobs/deploy/toggle');
     for (const attempt of api.state.running('deploy')) api.state.finish(attempt, 'success');
     api.state.assignAll();
@@ -252,17 +252,14 @@ describe('a run on the failed nodes', () => {
     expect(bodyOf('GET', '/v1/jobs/deploy/why')).toMatchObject({ outcome: 'partially_failed', answer });
     expect(bodyOf('GET', '/v1/jobs/deploy').status).toBe('partially_failed');
     expect(bodyOf('GET', '/v1/problems').problems).toMatchObject([{ state: 'partially_failed', error: reason }]);
-    expect(runFailed(api).status).toBe(200);
-    expect(api.runs.at(-1)?.nodes).toEqual(['n1', 'n2', 'n3']);
+    expect(rerunFailedNodes(api, 'deploy')).toEqual(['n1', 'n2', 'n3']);
   });
 
   describe('if the job does not run on all matching nodes', () => {
     const stopped = { at_once: 1, stop_after: 1 };
     type Names = readonly string[];
     const cases: readonly (readonly [string, more: object, ran: Names, offline: Names, repeated: Names])[] = [
-      ['only repeats it where it failed', {}, ['n2'], [], ['n2']],
-      ['replaces a node that is offline', {}, ['n2'], ['n2'], ['n0']],
-      ['replaces a node that is offline, without a rollout', { rollout: null }, ['n2'], ['n2'], ['n0']],
+      ['repeats a job for one node on any that matches', {}, ['n2'], ['n2'], ['any']],
       ['repeats it where it failed, of two nodes', { tags: { dc: 'dc1:2' } }, ['n1', 'n2'], [], ['n2']],
       ['replaces one of two nodes', { tags: { dc: 'dc1:2' } }, ['n1', 'n2'], ['n2'], ['n0']],
       [
@@ -270,7 +267,7 @@ describe('a run on the failed nodes', () => {
         { tags: { dc: 'dc1:2' }, rollout: stopped },
         ['n2', 'n3'],
         [],
-        ['n2', 'n0'],
+        ['n2', 'n3'],
       ],
     ];
     it.each(cases)('%s', (_, more, ran, offline, repeated) => {
@@ -282,27 +279,20 @@ describe('a run on the failed nodes', () => {
       api.members = api.members.map((member) =>
         offline.includes(member.name) ? { ...member, status: 'failed' } : member,
       );
-      expect(runFailed(api).status).toBe(200);
-      expect(api.runs.at(-1)?.nodes).toEqual(repeated);
+      expect(rerunFailedNodes(api, 'deploy')).toEqual(repeated);
     });
   });
 
-  it('repeating a failed run requires the `operator` role if it had a different command than the job', () => {
+  it('a runner repeats the failed run of the job, and never a later trial with another command', () => {
     const api = withNodes();
     const headers = personWithRoles(api, ['runner', '']);
-    const runFailedAsRunner = () => api.send('POST', '/v1/jobs/deploy/run-failed', { headers });
-    const fail = (): void => {
+    for (const input of [undefined, { command: 'reset --force' }]) {
+      expect(run(api, 'deploy', input).status).toBe(200);
       for (const attempt of api.state.running('deploy')) api.state.finish(attempt, 'failed');
-    };
-    expect(run(api, 'deploy').status).toBe(200);
-    fail();
-    expect(runFailedAsRunner().status).toBe(200);
-    fail();
-    expect(run(api, 'deploy', { command: 'reset --force' }).status).toBe(200);
-    fail();
-    const refused = runFailedAsRunner();
-    expect([refused.status, textOf(refused)]).toEqual([403, expect.stringContaining('requires the role operator')]);
-    expect(runFailed(api).status).toBe(200);
+    }
+    expect(api.send('POST', '/v1/jobs/deploy/run-failed', { headers }).status).toBe(200);
+    api.state.assignAll();
+    expect(api.state.running('deploy').map(({ input }) => input)).toEqual([{ params: {} }]);
   });
 
   it('a run on the failed nodes is listed with its progress, and can be stopped and continued', () => {
@@ -316,7 +306,7 @@ describe('a run on the failed nodes', () => {
     end('success', 'n0');
     end('failed', 'n1', 'n2', 'n3');
     api.state.setJob('deploy', { rollout: { atOnce: 2, stopAfter: null } });
-    expect(runFailed(api).status).toBe(200);
+    rerunFailedNodes(api, 'deploy');
     end('success', 'n1');
     expect(read('/v1/reruns')).toEqual([]);
     const [rerun] = read('/v1/reruns?kind=all');
@@ -327,8 +317,7 @@ describe('a run on the failed nodes', () => {
     end('success', 'n2');
     expect(read('/v1/reruns/1')).toMatchObject({ state: 'stopped', steps: [{ state: 'partially_failed' }] });
     expect(read('/v1/problems').problems).toMatchObject([{ job: 'deploy', state: 'partially_failed' }]);
-    expect(runFailed(api).status).toBe(200);
-    expect(api.runs.at(-1)?.nodes).toEqual(['n3']);
+    expect(rerunFailedNodes(api, 'deploy')).toEqual(['n3']);
     end('success', 'n3');
     expect(read('/v1/problems').problems).toEqual([]);
     expect(read('/v1/reruns?kind=failed_nodes')).toMatchObject([{ id: 2, state: 'finished', succeeded: 1 }, { id: 1 }]);

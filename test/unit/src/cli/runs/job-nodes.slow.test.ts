@@ -326,7 +326,7 @@ it('run-failed includes a failed node, even if a manual run succeeded there whil
   endAttempts(state, state.running('backup'), (node) => (node === 'h-0007' ? undefined : null));
   endAttempts(state, state.running('backup'), () => null);
   expect(api.send('POST', '/v1/jobs/backup/run-failed').status).toBeLessThan(300);
-  expect(api.runs.at(-1)?.nodes).toEqual(['h-0019']);
+  expect(state.reader.list('work').map(({ node }) => node)).toEqual(['h-0019']);
 });
 
 it('a node that a manual run has left out is judged by its latest due time', async () => {
