@@ -66,9 +66,7 @@ export class Receipts {
   }
 
   #needsReceipts(node: NodeName): boolean {
-    if (this.#isOutbound.get(node) === false) return false;
-    const agent = this.#state.get('outboundAgents', node);
-    return agent === undefined || agent.needsReceipts === true;
+    return this.#isOutbound.get(node) !== false;
   }
 
   #provenState(claim: WorkerReport | RefusedAttach): SeenState {

@@ -41,6 +41,11 @@ interface LaterShape<in out Value, out Unset> {
   readonly isAlwaysWritten: boolean;
 }
 
+/** For a position that records no longer use. */
+interface RetiredShape extends LaterShape<undefined, undefined> {
+  readonly isRetired: true;
+}
+
 type IsAbsent<Field> = Field extends OptionalShape<infer _> | LaterShape<infer _, undefined> ? true : false;
 type ValueOfField<Field> =
   Field extends LaterShape<infer Value, infer Unset>
@@ -52,7 +57,9 @@ type ValueOfField<Field> =
 /** The object type that `record` derives from its fields. */
 export type StaticFields<Given> = {
   readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? never : Name]: ValueOfField<Given[Name]>;
-} & { readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? Name : never]?: ValueOfField<Given[Name]> };
+} & { readonly [Name in keyof Given as NameIfAbsent<Name, Given[Name]>]?: ValueOfField<Given[Name]> };
+
+type NameIfAbsent<Name, Field> = Field extends RetiredShape ? never : IsAbsent<Field> extends true ? Name : never;
 
 /** Derives a union of message types from an object that maps each message's `type` to its fields. */
 export type Messages<Given> = {
@@ -166,6 +173,18 @@ export const absentAsNull = <Value>(shape: Shape<Value>): LaterShape<Value, unde
   unset: undefined,
   filler: null,
   isAlwaysWritten: true,
+});
+
+/**
+ * Keeps the position of a field that no longer exists. Its stored value is ignored. `required`: the value to write if the
+ * previous release needs one.
+ */
+export const retired = (required?: Plain): RetiredShape => ({
+  later: { write: () => null, read: () => undefined },
+  unset: undefined,
+  filler: required ?? null,
+  isAlwaysWritten: required !== undefined,
+  isRetired: true,
 });
 
 type OptionalFields<Given> = {

@@ -11,20 +11,20 @@ import { remind, repeatedKeys, undoneKeys, unsentKeys } from './support/plans-in
 import { readRecordings } from './support/previous-release.ts';
 
 it.each([
-  { release: '0.11', lastRetry: 'retrying job', lastDue: 'queued own', repeated: [] },
-  { release: '0.12', lastRetry: 'retrying own', lastDue: 'planned own', repeated: repeatedKeys },
-  { release: '0.13', lastRetry: 'retrying own', lastDue: 'planned own', repeated: repeatedKeys },
+  { release: '0.11', lastRetry: 'retrying job', repeated: [] },
+  { release: '0.12', lastRetry: 'retrying own', repeated: repeatedKeys },
+  { release: '0.13', lastRetry: 'retrying own', repeated: repeatedKeys },
 ] as const)(
   'planned runs of release $release keep their states, and each is sent once',
   { timeout: 120_000 },
-  ({ release, lastRetry, lastDue, repeated }) => {
+  ({ release, lastRetry, repeated }) => {
     const state = new StateHarness(readRecordings(`${release}-plans`)[0]?.stores[0]);
     const { reader } = state;
     const keys = ['sent', 'failed-1', 'asleep-1', 'asleep-3', 'running', 'later', 'cancelled', 'due-0', 'due-1009'];
     const found = keys.map((key) => planOfKey(reader, remind, key));
     expect(found.map((plan) => `${plan?.state} ${plan?.home}`)).toEqual([
       ...['settled own', 'not_done own', 'retrying own', lastRetry, 'running job'],
-      ...['planned own', 'settled own', 'queued job', lastDue],
+      ...['planned own', 'settled own', 'queued job', 'planned own'],
     ]);
     state.adoptRules();
     state.nowMs = wallMs(state.nowMs + 2 * 3_600_000);

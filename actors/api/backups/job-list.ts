@@ -4,7 +4,7 @@ import { jsonStrings } from '../../../src/encoding/json-writer.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import { decodeJobs, explain, type JobDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
-import { withPlaceholderMode } from '../../../src/state/jobs/definition/placeholder-modes.ts';
+import { lacksPlaceholderMode, withPlaceholderMode } from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
@@ -80,7 +80,9 @@ function* readJobTrees(
     if (invalid !== null) return `job "${draft.name}": ${invalid}`;
     const kept = secrets.keep(draft, state.job(jobName(draft.name)));
     if (!kept.ok) return `job "${draft.name}": ${describeLostSecret(kept.key)}`;
-    const tree = { draft, children: [], parentsLeft: 0 };
+    // Dkron sends texts such as `${var.x}` as they are.
+    const stated = lacksPlaceholderMode(draft) ? withPlaceholderMode(draft, 'basic') : draft;
+    const tree = { draft: stated, children: [], parentsLeft: 0 };
     trees.push(tree);
     if (!byName.has(draft.name)) byName.set(draft.name, tree);
     if (trees.length % restoreLimits.maxImportItemsPerCommand === 0) yield;

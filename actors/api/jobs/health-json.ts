@@ -7,7 +7,6 @@ import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
-import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
@@ -97,7 +96,6 @@ function chainJson(
   return {
     undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),
     paused_steps: paused.length > 0 ? paused : undefined,
-    keeps_offsets: keptOffsets(state, job) != null || undefined,
   };
 }
 

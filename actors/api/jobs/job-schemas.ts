@@ -122,11 +122,6 @@ export const listedJobSchema = named('ListedJob', {
       description:
         'With `applied`: set if `apply` has had the job in its files. `disabled` if its file has disabled it.',
     }),
-    keeps_offsets: optional({
-      ...flag,
-      description:
-        'With `health`: whether `after.offsets` stem from an upgrade, and stay if the job is saved without them.',
-    }),
     undone_due_time: optional({ ...time, description: 'With `health`: the latest due time, if its work is not done.' }),
     runs_after_pause: optional({
       ...flag,

@@ -546,7 +546,7 @@ export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query:
   return query.isOn('check') || query.has('version') || !isPlain || storedParts.some((part) => text.includes(part));
 }
 
-const storedParts = [HIDDEN, '@every', '"calendars"', '"pool"', '${', '"kafka"'];
+const storedParts = [HIDDEN, '@every', '"calendars"', '"pool"', '"after"', '${', '"kafka"'];
 
 function withInheritedSettings(sent: JobDraft, stored: () => JobRecord | undefined): JobDraft {
   const draft = withStoredPartitioner(sent, stored);

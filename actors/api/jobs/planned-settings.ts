@@ -3,7 +3,6 @@ import { isLoopbackPlace } from '../../../src/platform/loopback.ts';
 import { clockChangeRules } from '../../../src/schedule/zone-table.ts';
 import type { CheckContext } from '../../../src/state/jobs/checks/job-set.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { untaggedRules } from '../../../src/state/settings/records.ts';
 import type { NotificationChannel } from '../../notifier/protocol.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
@@ -63,6 +62,5 @@ export function contextAfter(
     hasDefaultRecipients: planned.default_recipients ? planned.default_recipients.length > 0 : now.hasDefaultRecipients,
     isMailServerRemote: mailServer !== undefined && !isLoopbackPlace(mailServer.place),
     storedJob: (name) => (isJobName(name) && !isHidden(name) ? state.job(name) : undefined),
-    keepsOffsets: (stored) => keptOffsets(state, stored) != null,
   };
 }

@@ -15,7 +15,6 @@ import { foldNodesDown } from './down-together.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 import { acknowledgedSchema } from './problem-schemas.ts';
 import { acknowledgementJson, leadingJob, stateOf } from './problem-views.ts';
-import { hasId } from './problems-json.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
@@ -180,7 +179,7 @@ const findOpenProblem =
     const visible = visibleJobs(caller, call.request.headers);
     services.problems.read((open) =>
       reply(() => {
-        const { problem, jobs: all } = open.find((one) => hasId(one.problem, id)) ?? refuse('cause_not_found');
+        const { problem, jobs: all } = open.find((one) => one.problem.id === id) ?? refuse('cause_not_found');
         const jobs = all.filter(({ job }) => job.startsWith(visible));
         // A node that affects none of the caller's jobs concerns the whole cluster.
         const scope = jobOfCause(problem.cause) ?? '';

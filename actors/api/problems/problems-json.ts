@@ -1,14 +1,13 @@
 import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import { hadId, jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import {
   lastsWithoutJobs,
   openSince,
   seenBy,
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
-import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
 import { downTogetherJson, foldNodesDown } from './down-together.ts';
 import { withoutBlocked } from './fold-blocked.ts';
@@ -44,9 +43,6 @@ export interface ProblemView {
   readonly isFolded: boolean;
 }
 
-/** Programs may have stored the ID that an earlier release has derived from the cause. */
-export const hasId = ({ id, cause }: Problem, wanted: string): boolean => id === wanted || hadId(cause, wanted);
-
 /** Counters for each kind of problem. */
 export const noProblems = (): Record<ProblemState, number> => ({
   failed: 0,
@@ -68,7 +64,7 @@ export function selectProblems(
   const selected = all.flatMap(({ problem, jobs: every }) => {
     const visible = every.filter((one) => one.job.startsWith(prefix));
     const asked = job === '' ? undefined : visible.find((one) => one.job === job);
-    if ((id !== '' && !hasId(problem, id)) || (job !== '' && asked === undefined)) return [];
+    if ((id !== '' && problem.id !== id) || (job !== '' && asked === undefined)) return [];
     const jobs = owner === '' ? visible : visible.filter((one) => one.owner === owner);
     // The acknowledgement must include the jobs of all teams that the caller can see.
     const names = visible.length === 0 ? ['' as JobName] : visible.map((one) => one.job);

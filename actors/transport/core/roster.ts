@@ -1,6 +1,6 @@
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
-import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import { disconnectedSinceMs } from '../../../src/state/nodes/absence.ts';
 import type { AgentSession, OutboundAgent } from '../../../src/state/nodes/records.ts';
 import { returnSpreadMs } from '../../../src/state/nodes/registration.ts';
@@ -190,7 +190,7 @@ export class Roster {
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
       clusterId: null,
-      commandLevel: session === undefined ? commandLevel : (session.commandLevel ?? oldestLevel),
+      commandLevel: session?.commandLevel ?? commandLevel,
     };
   }
 

@@ -1,6 +1,7 @@
 import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
+import { withCancellationTime } from '../conversion/convert-plans.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
 import { upgradeWebhook } from '../conversion/previous-webhooks.ts';
 import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
@@ -304,7 +305,7 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
   const saved = plan && { ...plan, jobId };
   const stored = isApart(given) ? undefined : runs.get(given);
   if (stored === undefined) {
-    if (saved !== undefined) restorePlan(ledger, { ...fields, plan: saved }, nowMs, out);
+    if (saved !== undefined) restorePlan(ledger, withCancellationTime({ ...fields, plan: saved }, nowMs), nowMs, out);
     return;
   }
   if (stored.result === null || stored.plan !== undefined) return;
@@ -318,8 +319,10 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
   if (isNewPlan) restorePlan(ledger, asOwnRecord({ ...run, plan: saved }), nowMs, out);
 }
 
-/** The restored jobs must be due at the same times as before, so the rule of the backup replaces the initial one. */
-/** An older backup doesn't say whether somebody has chosen Dkron's rules, so the cluster keeps its own. */
+/**
+ * The restored jobs must be due at the same times as before, so the rule of the backup replaces the initial one. An older
+ * backup doesn't say whether somebody has chosen Dkron's rules, so the cluster then keeps its own.
+ */
 function importTimeRules(ledger: Ledger, index: LogIndex, saved: BackedUpSettings, out: Change[]): void {
   const unsaved = isUpgradingFrom013(ledger)
     ? ({ clockChange: 'wall_clock', catchupWindow: 'minute' } as const)

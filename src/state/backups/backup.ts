@@ -15,7 +15,13 @@ import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
 import { auditKey } from '../access/audit-log.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
-import { type PreviousAttempt, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
+import {
+  type PreviousAttempt,
+  type PreviousNote,
+  previousAttempt,
+  previousNote,
+  previousRun,
+} from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
 import { type AppliedJob, isJustApplied } from '../jobs/applied-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
@@ -323,13 +329,13 @@ function read(frame: Frame): BackupRecord {
     case frameKinds.execution:
       return {
         type: 'execution',
-        record: withPossibleName(attemptCodec.decode(reader.bytes())),
+        record: withPossibleName(previousAttempt.decode(reader.bytes())),
         output: reader.bytes(),
       };
     case frameKinds.note:
       return { type: 'note', stamp: stamp(reader.bigint()), note: previousNote.decode(reader.bytes()) };
     case frameKinds.run:
-      return { type: 'run', run: withPossiblePlan(decodeRun(reader.bytes())) };
+      return { type: 'run', run: withPossiblePlan(previousRun.decode(reader.bytes())) };
     case frameKinds.pool:
       return { type: 'pool', ...withPossibleRate(backedUpPool.read(reader.rest(), '')) };
     case frameKinds.calendar:

@@ -14,13 +14,12 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { calendarRecord } from '../calendars/records.ts';
-import { type PreviousAttempt, previousNote } from '../conversion/previous-records.ts';
+import { previousAttempt, previousNote, previousRun } from '../conversion/previous-records.ts';
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
-import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
 import { backedUpWork } from '../runs/not-done/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
@@ -62,7 +61,7 @@ export const importItem = tagged({
       applied,
     }),
   ],
-  execution: [2, record({ record: stored<PreviousAttempt>(tables.attempts), output: bytes })],
+  execution: [2, record({ record: stored(previousAttempt), output: bytes })],
   /** Only in the backups of release 0.6 and earlier. */
   note: [3, record({ stamp: long<Stamp>(), note: stored(previousNote) })],
   /** Pools, calendars and secrets are restored before the jobs that use them. */
@@ -73,7 +72,7 @@ export const importItem = tagged({
   /** Existing secrets are not changed. */
   secret: [7, secretRecord],
   /** A run without its attempts, which come before it. */
-  run: [8, record({ run: stored(tables.runs) })],
+  run: [8, record({ run: stored(previousRun) })],
   outbound: [9, record({ record: outboundRecord })],
   work: [10, backedUpWork],
   delivery: [11, backedUpDelivery],

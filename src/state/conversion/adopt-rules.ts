@@ -1,18 +1,16 @@
 import { type LogIndex, wallMsOf } from '../../common/units.ts';
 import { count, later, oneOf, record, type Static } from '../../encoding/shapes.ts';
-import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { release014Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
 import { openProblems } from '../problems/problem-reads.ts';
 import { reviewCycles } from '../runs/chains/changed-joins.ts';
-import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { recordFormerOperators } from './former-operators.ts';
-import { convertParentEnds } from './previous-parent-ends.ts';
+import { forgetLearnedCycles } from './previous-offsets.ts';
 import { upgradePause, upgradeStoredJobs } from './upgrade-jobs.ts';
 import { moveToOwnZones, upgradeTimeRules } from './upgrade-times.ts';
 import { zonesAtUpgrade } from './zones-at-upgrade.ts';
@@ -38,9 +36,7 @@ export function adoptRules(
 ): void {
   const before = ledger.overlay.single('ruleLevel') ?? 0;
   const reaches = (release: number): boolean => before < release && level >= release;
-  if (reaches(RELEASE_011_LEVEL)) storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
-  // The offsets decide which of the results that still wait belong together.
-  if (reaches(RELEASE_08_LEVEL)) leaveEarlyRules(ledger, index);
+  if (reaches(RELEASE_08_LEVEL)) markProblemsAsTold(ledger, index);
   // Until then, runs have left out long-absent nodes without listing their parts.
   if (reaches(RELEASE_013_LEVEL)) for (const job of ledger.nodeRows.jobs()) excuseWork(ledger, job, ledger.nowMs);
   ledger.adoptRules(level);
@@ -52,14 +48,14 @@ export function adoptRules(
     if (untagged !== undefined) ledger.setInitialUntagged(untagged);
     upgradeTimeRules(ledger, index, out);
     upgradeStoredJobs(ledger, out);
+    forgetLearnedCycles(ledger);
     recordFormerOperators(ledger);
     for (const pause of ledger.pauses.all) ledger.pauses.put(upgradePause(pause));
     if (atUpgrade !== undefined) moveToOwnZones(ledger, atUpgrade, index, out);
   }
 }
 
-function leaveEarlyRules(ledger: Ledger, index: LogIndex): void {
-  convertParentEnds(ledger);
+function markProblemsAsTold(ledger: Ledger, index: LogIndex): void {
   // An alarm may have been raised long after the last launch.
   const atMs = openProblems(ledger.problems.reads).reduce<number>(
     (latest, { lastMs }) => Math.max(latest, lastMs),

@@ -4,7 +4,7 @@ import type { Store } from '../../store/port.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
 import { recountInstances } from '../jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { singleKey } from '../machine/keys.ts';
+import { singleKey, tableKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
 import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
@@ -13,18 +13,21 @@ import { recordPastTroubles } from '../problems/past-troubles.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
 import { deriveFromPastRuns } from '../runs/not-done/past-runs.ts';
-import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
 import { takeRefusedEvents } from '../runs/planned/plan-ledger.ts';
-import type { Run, StoredOrigin } from '../runs/records.ts';
+import { keyOfRun, type Run, type StoredOrigin } from '../runs/records.ts';
 import { deriveDecision } from '../runs/verdict/decisions.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
+import { RELEASE_011_LEVEL } from './adopt-rules.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
+import { convertBegunPlans, convertOwnPlans, convertPlanLists } from './convert-plans.ts';
 import { withPurpose } from './convert-runs.ts';
 import { moveUndonePlans } from './move-undone-plans.ts';
 import { convertDeliveries } from './previous-deliveries.ts';
 import { storeEndings } from './previous-endings.ts';
-import { waitsForOfEnds } from './previous-parent-ends.ts';
+import { storeLearnedOffsets } from './previous-offsets.ts';
+import { convertParentEnds } from './previous-parent-ends.ts';
+import { previousRun } from './previous-records.ts';
 import { upgradeStoredWebhooks } from './previous-webhooks.ts';
 
 const RELEASE_08_FORMAT = 4;
@@ -44,22 +47,23 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   }
   const nowMs = wallMsOf(ledger.lastStampNs);
   ledger.nowMs = nowMs;
-  const jobs = completeNextJobs(ledger, reader, format, nowMs);
+  const jobs = completeNextJobs(store, ledger, reader, format, nowMs);
   const deliveryDeletions = jobs === 0 ? convertDeliveries(store, ledger) : [];
   const lastPlan =
     jobs === 0 && !hasPlanStates
       ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep)
       : null;
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
-  const isComplete = jobs === 0 && lastPlan === null && deliveryDeletions.length === 0;
-  if (isComplete) upgradeStoredWebhooks(ledger);
+  const hasConvertedRecords = jobs === 0 && lastPlan === null && deliveryDeletions.length === 0;
+  const isComplete = hasConvertedRecords && convertPlanLists(ledger, limits.recordsPerStep) === 0;
+  if (isComplete) completeCluster(ledger, reader);
   const { tables, singles } = ledger.drain();
   const before = singles.counters ?? reader.meta();
   const timezone = before.timezone && { ...before.timezone, hasEarlierRules: true as const };
   const counters = { ...before, ...(isComplete && { origin, format: STATE_FORMAT, timezone }) };
   // The hash is computed anew after the conversion.
   const deleted = isComplete
-    ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'lacksProblems'] as const)
+    ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'collectedEnds', 'lacksProblems'] as const)
     : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
   const refusals = takeRefusedEvents(ledger);
@@ -70,8 +74,17 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   };
 }
 
+/** Converts what needs all jobs with their runs. */
+function completeCluster(ledger: Ledger, reader: StateReader): void {
+  upgradeStoredWebhooks(ledger);
+  if ((reader.single('ruleLevel') ?? 0) < RELEASE_011_LEVEL) storeLearnedOffsets(ledger);
+  // The offsets decide which of the results that still wait belong together.
+  const collected = reader.single('collectedEnds');
+  if (collected !== undefined) convertParentEnds(ledger, collected);
+}
+
 /** Returns the number of jobs that it has completed. */
-function completeNextJobs(ledger: Ledger, reader: StateReader, format: number, nowMs: WallMs): number {
+function completeNextJobs(store: Store, ledger: Ledger, reader: StateReader, format: number, nowMs: WallMs): number {
   const hasPurposes = format >= RELEASE_08_FORMAT;
   const hasDays = format >= RELEASE_010_FORMAT;
   const names = reader.allNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
@@ -79,7 +92,7 @@ function completeNextJobs(ledger: Ledger, reader: StateReader, format: number, n
   for (const name of names) {
     if (records >= limits.recordsPerStep) break;
     records += storeEndings(ledger, name);
-    records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
+    records += hasPurposes ? 1 : completeJob(store, ledger, name, nowMs);
     const job = ledger.job(name);
     if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
     completeProblems(ledger, reader, job, nowMs);
@@ -95,15 +108,16 @@ function completeNextJobs(ledger: Ledger, reader: StateReader, format: number, n
 }
 
 /** Returns the number of records that it has read. */
-function completeJob(ledger: Ledger, name: JobName, nowMs: WallMs): number {
+function completeJob(store: Store, ledger: Ledger, name: JobName, nowMs: WallMs): number {
   // Release 0.7 only gives the jobs of earlier releases their IDs when the cluster adopts its rules.
   ledger.identifyJob(name, nowMs);
   const runs: Run[] = [];
   ledger.runs.visit(name, (run) => runs.push(run) > 0);
-  for (const run of runs)
-    if (withPurpose(ledger, run) !== run) ledger.runs.change(run, (stored) => withPurpose(ledger, stored));
-  const job = ledger.job(name);
-  if (job !== undefined) ledger.changeProgress(job, { waitsFor: waitsForOfEnds(job) });
+  for (const run of runs) {
+    const bytes = store.get(tableKey('runs', keyOfRun(name, run.runStamp)));
+    const chain = bytes && previousRun.decode(bytes).chain;
+    ledger.runs.change(run, (stored) => withPurpose(ledger, { ...stored, ...(chain && { chain }) }));
+  }
   deriveFromPastRuns(ledger, name, nowMs);
   return 1 + runs.length;
 }

@@ -11,7 +11,7 @@ import { isRepetition, isTrialRun } from '../runs/runs.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
 import { guessRepetitions, recountNodes } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
-import type { PreviousAttempt, PreviousNote, PreviousOpenRun } from './previous-records.ts';
+import type { PreviousAttempt, PreviousNote, PreviousOpenRun, PreviousRun } from './previous-records.ts';
 
 /**
  * If a manual run of a release before 0.5 began later than this after its due time, it repeated a past due time. These
@@ -109,12 +109,11 @@ export function convertNote(runs: RunLedger, note: PreviousNote, at: Stamp, isCo
 }
 
 /** Adds its purpose to a run of a release before 0.8. */
-export function withPurpose(ledger: Pick<Ledger, 'job'>, given: Run): Run {
-  const { chain, ...run } = given;
+export function withPurpose(ledger: Pick<Ledger, 'job'>, { chain, ...run }: PreviousRun): Run {
   const { job, cause, scheduledAtMs, runStamp, startedBy, plan } = run;
   const root = ledger.job(chain?.job ?? job);
   const isPlain = cause === 'schedule' && root?.dependentJobs == null;
-  if (run.purpose !== undefined || isTrialRun(run) || isPlain || run.absence !== undefined) return given;
+  if (run.purpose !== undefined || isTrialRun(run) || isPlain || run.absence !== undefined) return run;
   const dueMs = chain?.dueMs ?? scheduledAtMs;
   const due = { ...forDueTime(dueMs, dueMs + (root ? currentGapMs(root) : 0)), ...(chain && { origin: chain.job }) };
   if (plan !== undefined) return { ...run, purpose: forPlan(scheduledAtMs, plan) };

@@ -29,18 +29,20 @@ import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { findRange, isDueOutcome, removeResult, replacesResult } from '../runs/history/outcome-ranges.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
-import { addConvertedPlan } from '../runs/planned/convert-plans.ts';
 import { recordOfPlan, withoutStart } from '../runs/planned/planned-record.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
 import { type AttemptRecord, newRun, type PlannedRun, type Run, workKey } from '../runs/records.ts';
 import { lastAttempts, withResult } from '../runs/results/run-results.ts';
 import { isRepetition } from '../runs/runs.ts';
 import { RunLedger } from '../runs/storage/run-ledger.ts';
+import { RELEASE_08_LEVEL } from './adopt-rules.ts';
 import { completeJobs } from './complete-jobs.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
+import { addConvertedPlan } from './convert-plans.ts';
 import { convertNote, storeConvertedRun } from './convert-runs.ts';
 import { mayRepeat } from './previous-attempts.ts';
+import { collectParentEnds } from './previous-parent-ends.ts';
 import { reasonOfText } from './previous-reasons.ts';
 import {
   type MinuteStats,
@@ -59,7 +61,7 @@ const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.value
  */
 export function convertNext(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const step = new Step(store);
-  const writes = step.foldStatistics();
+  const writes = step.collectParentEnds() ?? step.foldStatistics();
   if (writes !== null) return { writes, jobs: 0 };
   return step.hasOldTables ? convertTables(step, origin) : completeJobs(store, origin, zones);
 }
@@ -165,6 +167,14 @@ class Step {
     for (const { minute, succeeded, failed, lost } of minutes)
       if (succeeded + failed + lost > 0)
         noteDeletedAttempt(this.#overlay.table('deletedMinutes'), name, wallMs(minute * 60_000));
+  }
+
+  /** Null if the state has no such results, or they are collected. */
+  collectParentEnds(): readonly StoreWrite[] | null {
+    const mayHaveEnds = this.#meta.followers > 0 && (this.#reader.single('ruleLevel') ?? 0) < RELEASE_08_LEVEL;
+    if (!mayHaveEnds || this.#reader.single('collectedEnds') !== undefined) return null;
+    this.#overlay.setSingle('collectedEnds', collectParentEnds(this.#store));
+    return this.drain();
   }
 
   /** Keeps what is still needed of the statistics that releases before 0.14 have for each minute. Null if there are none. */

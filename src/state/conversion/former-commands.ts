@@ -58,4 +58,5 @@ export function dropKeepBody({ executor, executorConfig }: JobDefinition): Parti
 }
 
 /** A cached job must equal its decoded record, whose maps are sorted. */
-const sorted = (map: StringMap): StringMap => Object.fromEntries(sortedKeys(map).map((key) => [key, map[key] ?? '']));
+export const sorted = (map: StringMap): StringMap =>
+  Object.fromEntries(sortedKeys(map).map((key) => [key, map[key] ?? '']));

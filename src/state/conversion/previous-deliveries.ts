@@ -13,7 +13,10 @@ export function convertDeliveries(store: Store, ledger: Ledger): readonly StoreW
   const { code, decode } = previousTables.deliveries;
   const lists: (readonly [key: Uint8Array, deliveries: readonly PreviousDelivery[]])[] = [];
   const range = { from: Uint8Array.of(code), to: Uint8Array.of(code + 1), limit: limits.jobsPerStep };
-  store.range(range, (key, bytes) => lists.push([key.slice(), decode(bytes)]) > 0);
+  store.range(range, (key, bytes) => {
+    lists.push([key.slice(), decode(bytes)]);
+    return true;
+  });
   for (const [key, deliveries] of lists) addDeliveries(ledger, jobName(keyText(key)), deliveries);
   return lists.map(([key]) => ({ key, value: null }));
 }

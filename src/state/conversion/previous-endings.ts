@@ -47,7 +47,8 @@ function readEnding(attempt: AttemptRecord, whole: Uint8Array): Ending {
 }
 
 function wayOf(attempt: AttemptRecord, error: string, remark = ''): WayOfEnding {
-  const [exitCode, status = ''] = [/^exit status (\d+)$/.exec(error)?.[1], attempt.values?.http_status];
+  const exitCode = /^exit status (\d+)$/.exec(error)?.[1];
+  const status = attempt.values?.http_status ?? '';
   const [, limit] = /exceeding defined timeout (\S+)\. /.exec(remark) ?? [];
   if (firstResultOf(attempt) === 'lost')
     return { code: 'lost', value: error.replace(/^(?:execution|attempt) lost: /, '') };

@@ -9,6 +9,7 @@ import {
   nullable,
   oneOf,
   record,
+  retired,
   type Static,
   sortedStringMap,
   text,
@@ -26,22 +27,23 @@ import {
 import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import {
   type AttemptRecord,
+  attemptFields,
   causes,
   lateStartCauses,
   plannedRun,
   type Run,
+  rareRunFields,
   rerunRef,
   runInput,
   runParent,
-  runRef,
   startedBy,
 } from '../runs/records.ts';
-import { attemptCodec } from '../runs/storage/run-codec.ts';
+import { attemptCodecOf, runCodecOf } from '../runs/storage/run-codec.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
 import { reasonOfText } from './previous-reasons.ts';
 
 /*
- * The records that releases up to 0.6 store, where they differ from the current ones. Only the conversion of their states
+ * The records that earlier releases store, where they differ from the current ones. Only the conversion of their states
  * and backups reads them.
  */
 
@@ -57,7 +59,7 @@ const openRun = record({
   /** Negative after some late successes. */
   failed: amount(),
   input: later(runInput),
-  origins: later(listOf(runRef)),
+  origins: retired(),
   ignoresPauses: later(flag),
   rerun: later(rerunRef),
   plan: later(record({})),
@@ -114,6 +116,15 @@ export type PreviousBackfill = Static<typeof backfill>;
 
 /** An attempt can have the results on all nodes of its run. */
 export type PreviousAttempt = AttemptRecord & { readonly nodeCounts?: Pick<Run, 'succeeded' | 'failed'> };
+
+export const previousAttempt: RecordCodec<PreviousAttempt> = attemptCodecOf(
+  record({ ...attemptFields, nodeCounts: later(record({ succeeded: count(), failed: amount() })) }),
+);
+
+/** Release 0.7 stores the due time of the first job in each run of a chain. */
+const chainStart = record({ job: text<JobName>(), dueMs: amount<WallMs>() });
+export type PreviousRun = Run & { readonly chain?: Static<typeof chainStart> };
+export const previousRun: RecordCodec<PreviousRun> = runCodecOf(record({ ...rareRunFields, chain: later(chainStart) }));
 
 /** The results of all runs of a job, by due time. Ranges are stored as a flat list. */
 function decodeOutcomes(bytes: Uint8Array): HistoryRecord {
@@ -183,7 +194,7 @@ const previous = <Value>(code: number, { decode }: Pick<RecordCodec<Value>, 'dec
 /** The codes of these tables must never be used again, except for that of the attempts, which are now `attempts`. */
 export const previousTables = {
   job: previous(2, { decode: decodeJob }),
-  execution: previous<PreviousAttempt>(3, attemptCodec),
+  execution: previous(3, previousAttempt),
   openRun: previous(5, fields(openRun)),
   work: previous(6, fields(work)),
   note: previous(7, previousNote),
@@ -198,7 +209,7 @@ export const previousTables = {
     fields(record({ first: long<Stamp>(), succeeded: listOf(text<NodeName>()), latest: long<Stamp>() })),
   ),
   outcomes: previous(60, { decode: decodeOutcomes }),
-  lostAttempt: previous<PreviousAttempt>(82, attemptCodec),
+  lostAttempt: previous(82, previousAttempt),
   days: previous(90, field(minuteStats)),
   jobStats: previous(104, field(listOf(minuteStats))),
   deliveries: previous(144, field(listOf(previousDelivery))),

@@ -17,6 +17,9 @@ export const upgradeWebhook = (webhook: NamedWebhook): NamedWebhook => ({
 export function upgradeStoredWebhooks({ overlay }: Ledger): void {
   const table = overlay.table('webhooks');
   const all: NamedWebhook[] = [];
-  table.visit('', (_, webhook) => all.push(webhook) > 0);
+  table.visit('', (_, webhook) => {
+    all.push(webhook);
+    return true;
+  });
   for (const webhook of all) table.put(webhook.name, upgradeWebhook(webhook));
 }

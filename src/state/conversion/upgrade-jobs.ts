@@ -2,13 +2,15 @@ import type { JobName } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { keepPartitioner } from '../jobs/definition/broker-config.ts';
 import { impliesEachRun } from '../jobs/definition/counted-days.ts';
+import { lacksPlaceholderMode } from '../jobs/definition/placeholder-modes.ts';
+import { placeholderModeKey } from '../jobs/executor-keys.ts';
 import { instanceNames } from '../jobs/instances/instance-reads.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { type SchedulePause, usualHold } from '../pauses/records.ts';
 import { defaultWindow } from '../schedules/limits.ts';
-import { dropKeepBody, keepCommands } from './former-commands.ts';
+import { dropKeepBody, keepCommands, sorted } from './former-commands.ts';
 
 /** Returns the keys with which a job of a release before 0.14 keeps its behaviour. Null if it needs none. */
 type JobUpgrade = (job: JobDefinition) => Partial<JobDefinition> | null;
@@ -19,6 +21,12 @@ const dropRecoveryForPeople: JobUpgrade = ({ notify }) => {
   return notify === null || on === undefined || on.length === notify.on.length ? null : { notify: { ...notify, on } };
 };
 
+/** Release 0.6 sent variables, dates and placeholders without a value as they are. */
+const keepPlaceholders: JobUpgrade = (job) =>
+  lacksPlaceholderMode(job)
+    ? { executorConfig: sorted({ ...job.executorConfig, [placeholderModeKey]: 'basic' }) }
+    : null;
+
 const countEachRun: JobUpgrade = (job) => (impliesEachRun(job) ? { latestOnly: false } : null);
 
 /** This window has no effect, but a file without it would differ from the stored job. */
@@ -27,6 +35,7 @@ const dropUnusedWindow: JobUpgrade = ({ catchup }) =>
 
 const upgrades: readonly JobUpgrade[] = [
   dropRecoveryForPeople,
+  keepPlaceholders,
   countEachRun,
   dropUnusedWindow,
   keepCommands,

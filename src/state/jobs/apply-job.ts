@@ -157,7 +157,6 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     attemptsKept: keptOf(ledger, submitted, stored),
     failure: stored?.failure ?? failureOfStatus(merged),
     failuresInRow: getsLimit || isSwitched ? 0 : (stored?.failuresInRow ?? 0),
-    parentEnds: keepsParents ? stored.parentEnds : [],
     waitsFor: keepsParents ? stored.waitsFor : null,
     blocked: keepsParents ? stored.blocked : null,
     lastDisabled: disabledPeriod(stored, submitted.disabled, command.nowMs),

@@ -10,7 +10,7 @@ import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { forgetLost } from '../runs/history/deleted-runs.ts';
 import { moveRunKeys } from '../runs/launch/run-keys.ts';
 import { renamePlans } from '../runs/planned/plans-of-job.ts';
-import type { AttemptRecord, ParentEnd } from '../runs/records.ts';
+import type { AttemptRecord } from '../runs/records.ts';
 import { putAndNotify } from './apply-job.ts';
 import { storeFormerName } from './former-names.ts';
 import type { JobRecord } from './records.ts';
@@ -33,7 +33,7 @@ export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, o
   const rename = new Renaming(ledger, name, to);
   const descendants = rename.descendants(job);
   rename.moveRecords();
-  const renamed = ledger.putJob({ ...job, name: to, parentEnds: rename.ends(job.parentEnds) });
+  const renamed = ledger.putJob({ ...job, name: to });
   moveInbound(ledger, renamed, name);
   out.push({ type: 'jobRenamed', name, to });
   for (const parent of parentsOf(renamed)) {
@@ -66,9 +66,6 @@ class Renaming {
   /** Renames the job in a list of runs. */
   readonly #runs = <Run extends { readonly job: JobName }>(runs: readonly Run[]): readonly Run[] =>
     runs.map((run) => (run.job === this.#from ? { ...run, job: this.#to } : run));
-
-  readonly ends = (ends: readonly ParentEnd[]): readonly ParentEnd[] =>
-    this.#runs(ends).map((end) => ({ ...end, origins: this.#runs(end.origins) }));
 
   /** Returns all jobs that run after this one, directly or through other jobs. */
   descendants(job: JobRecord): readonly JobRecord[] {
@@ -165,10 +162,10 @@ class Renaming {
     for (const pause of pauses.all) {
       const paused = pauses.pausedJob(pause, name);
       if (paused?.follows !== undefined)
-        pauses.putPausedJob(pause, name, { ...paused, follows: this.ends(paused.follows) });
+        pauses.putPausedJob(pause, name, { ...paused, follows: this.#runs(paused.follows) });
     }
     const job = this.#ledger.job(name);
-    if (job === undefined) return;
+    if (job === undefined || !parentsOf(job).includes(this.#from)) return;
     const after =
       job.after === null
         ? null
@@ -177,9 +174,7 @@ class Renaming {
             jobs: job.after.jobs.map(this.#name),
             ...(job.after.offsets && { offsets: this.#keys(job.after.offsets) }),
           };
-    const changed = { ...job, parentJob: this.#name(job.parentJob), after, parentEnds: this.ends(job.parentEnds) };
-    if (parentsOf(job).includes(this.#from)) putAndNotify(this.#ledger, changed, 'updated', out);
-    else if (job.parentEnds.length > 0) this.#ledger.putJob(changed);
+    putAndNotify(this.#ledger, { ...job, parentJob: this.#name(job.parentJob), after }, 'updated', out);
   }
 
   #keys(byJob: StringMap): StringMap {
@@ -194,7 +189,7 @@ class Renaming {
   #updateRuns(name: JobName): void {
     const { runs } = this.#ledger;
     for (const run of runs.openRuns(name, this.#ledger.job(name)?.openRuns)) {
-      const { origins, purpose, startedBy } = run;
+      const { purpose, startedBy } = run;
       const trigger =
         startedBy?.parents === undefined
           ? undefined
@@ -202,7 +197,6 @@ class Renaming {
       runs.put({
         ...run,
         ...trigger,
-        ...(origins && { origins: this.#runs(origins) }),
         ...(purpose?.origin && { purpose: { ...purpose, origin: this.#name(purpose.origin) } }),
         attempts: run.attempts.map((attempt) => ({ ...attempt, ...trigger })),
       });

@@ -234,7 +234,7 @@ export const jobWithProgress: Shape<JobRecord> = withDefinition(
     attemptsWaitingForNode: addedCount,
     recordedAhead: added(all.recordedAhead, () => []),
     attemptsWaitingForPool: addedCount,
-    parentEnds: added(all.parentEnds, () => []),
+    parentEnds: all.parentEnds,
     failuresInRow: addedCount,
     movedUntilMs: added(all.movedUntilMs, () => wallMs(0)),
     skipsNext: added(all.skipsNext, () => false),

@@ -11,6 +11,7 @@ import {
   long,
   nullable,
   record,
+  retired,
   type StaticFields,
   text,
 } from '../../encoding/shapes.ts';
@@ -18,7 +19,7 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { notDoneSummary } from '../runs/not-done/records.ts';
-import { type endedStatuses, parentEnd } from '../runs/records.ts';
+import { type endedStatuses } from '../runs/records.ts';
 import { decision } from '../runs/verdict/records.ts';
 import { recordedRange } from '../schedules/time-range.ts';
 import { formerZones } from '../settings/former-zones.ts';
@@ -315,8 +316,7 @@ export const progressFields = {
    * in chronological order. There are almost always none.
    */
   recordedAhead: listOf(recordedRange),
-  /** Only in the data of releases before 0.8: finished runs of its parents that haven't triggered a run yet. */
-  parentEnds: listOf(parentEnd),
+  parentEnds: retired([]),
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
   skipsNext: flag,
   /**
@@ -359,14 +359,8 @@ export const progressFields = {
   notDone: later(notDoneSummary, null),
   /** Set if the job couldn't start in its latest cycle. `parents`: the positions of those that have not succeeded. */
   blocked: later(record({ forMs: amount<WallMs>(), parents: listOf(count()) }), null),
-  /**
-   * Set if some parents have the required results. `parents`: the positions of the others. `expiresMs`: the deadline of
-   * the job under the rules of release 0.11.
-   */
-  waitsFor: later(
-    record({ parents: listOf(count()), sinceMs: amount<WallMs>(), expiresMs: later(amount<WallMs>()) }),
-    null,
-  ),
+  /** Set if some parents have the required results. `parents`: the positions of the others. */
+  waitsFor: later(record({ parents: listOf(count()), sinceMs: amount<WallMs>() }), null),
   /** No unfinished run has an earlier stamp, so that they can be found without reading all stored runs. */
   oldestOpenRun: later(long<Stamp>(), noStamp),
   /** The latest trial, or run on some of the job's nodes. */

@@ -24,6 +24,7 @@ import {
   fields,
   inBackups,
   type RecordCodec,
+  rawBytes,
   single,
   type TableRow,
   unhashed,
@@ -76,6 +77,8 @@ export const singles = {
   /** The same for the planned runs, which follow the jobs. */
   convertedPlan: single(field(text()), clusterInternals),
   convertedWork: single(field(text()), clusterInternals),
+  /** Only during a conversion: the results with which children wait, until they have become cycles. */
+  collectedEnds: single(rawBytes, clusterInternals),
   /** Only during a conversion: whether the state is from a release that didn't store problems. */
   lacksProblems: single(field(flag), clusterInternals),
   ...jobSingles,

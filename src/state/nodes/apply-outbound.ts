@@ -128,7 +128,6 @@ export function applySessionChanges(
     if ((session?.id ?? null) !== change.after) continue;
     if (change.type === 'open') {
       if (!admit(ledger, change, nowMs, out)) continue;
-      requireReceipts(ledger, name);
       sessions.put(name, change.session);
     } else if (session === undefined) continue;
     else if (change.type === 'copy') sessions.put(name, { ...session, copy: { address: change.address, atMs: nowMs } });
@@ -152,14 +151,6 @@ function noteNewTags(
   if (before !== undefined) retaggedNodes.push(name);
   const agent = overlay.table('outboundAgents').get(name);
   if (agent !== undefined) overlay.table('outboundAgents').put(name, { ...agent, taggedMs: nowMs });
-}
-
-/** Agents of releases before 0.10 had no receipts. Their records keep saying so until they connect again. */
-function requireReceipts(ledger: Ledger, name: NodeName): void {
-  const agents = ledger.overlay.table('outboundAgents');
-  const agent = agents.get(name);
-  if (agent === undefined || agent.needsReceipts === true) return;
-  agents.put(name, { ...agent, needsReceipts: true });
 }
 
 /** Returns whether the agent is registered with this key, after using its token if necessary. */

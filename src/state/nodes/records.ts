@@ -1,5 +1,6 @@
 import type { Epoch, NodeName, WallMs } from '../../common/units.ts';
 import {
+  added,
   amount,
   bytes,
   count,
@@ -9,11 +10,13 @@ import {
   nullable,
   oneOf,
   record,
+  retired,
   type Static,
   sortedStringMap,
   tagged,
   text,
 } from '../../encoding/shapes.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 
 /**
  * Marks a node on which no new attempts start, for example during maintenance. Running ones continue. This is part of
@@ -72,8 +75,7 @@ export const outboundAgent = record({
   tags: sortedStringMap,
   /** The hash of the token with which it has registered. */
   token: text(),
-  /** Whether it must prove what it has seen. Absent if it was registered before 0.10, and hasn't been upgraded since. */
-  needsReceipts: later(flag),
+  needsReceipts: retired(true),
   /** Copied from the token. */
   isShortLived: later(flag),
   /** When it last got other tags, or became a member. Runs from before then didn't have to include it. */
@@ -120,8 +122,8 @@ export const agentSession = record({
   end: nullable(record({ how: sessionEnd, atMs: amount<WallMs>() })),
   /** The latest attempt of a copy of the agent to connect. */
   copy: nullable(record({ address: text(), atMs: amount<WallMs>() })),
-  /** From the agent's hello. Undefined if the agent or its server has release 0.8. */
-  commandLevel: later(count()),
+  /** From the agent's hello. */
+  commandLevel: added(count(), () => oldestLevel),
 });
 export type AgentSession = Static<typeof agentSession>;
 

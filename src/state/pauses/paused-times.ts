@@ -56,7 +56,7 @@ export function recordPaused(
   } as const;
   const runsOnce = job.heartbeat === null && pauses.some(({ onResume }) => onResume === 'run-once');
   const isOwed = before?.isOwed === true || runsOnce;
-  const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent }));
+  const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, ...parent }));
   const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
   const latest = keepLaterRun(ledger, job, before, added, out);
   if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs, out);

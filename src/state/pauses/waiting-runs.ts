@@ -108,9 +108,5 @@ function skipWaiting(
  */
 function parentEndsOf(run: Run): readonly ParentEnd[] {
   if (run.ignoresPauses === undefined) return [];
-  return (run.startedBy?.parents ?? []).map((parent) => ({
-    ...parent,
-    endedAtMs: run.scheduledAtMs,
-    origins: run.origins ?? [{ job: parent.job, runStamp: parent.runStamp }],
-  }));
+  return (run.startedBy?.parents ?? []).map((parent) => ({ ...parent, endedAtMs: run.scheduledAtMs }));
 }

@@ -2,7 +2,6 @@ import { type WallMs, wallMsOf } from '../../common/units.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { Overlay } from '../machine/overlay.ts';
-import { hadId } from './causes.ts';
 import { problemLimits } from './limits.ts';
 import { limits, withEvent } from './problem-ledger.ts';
 import { findProblem, jobsOf, openProblems } from './problem-reads.ts';
@@ -42,8 +41,8 @@ function findMeant({ problems }: Ledger, id: string, value: Acknowledgement | nu
   if (known !== undefined) return known.resolvedMs === null ? known : undefined;
   const [name] = value?.names ?? [];
   if (name === undefined)
-    return openProblems(problems.reads).find(
-      ({ cause, acknowledgements }) => hadId(cause, id) || acknowledgements.some((one) => one.cause === id),
+    return openProblems(problems.reads).find(({ acknowledgements }) =>
+      acknowledgements.some((one) => one.cause === id),
     );
   const own = problems.ofJob(name);
   const same = own.find(({ affected }) => (affected.condition ?? affected.latest?.run)?.state === value?.state);

@@ -26,7 +26,7 @@ export function stepOfListed(run: NotDoneRun): Omit<PlannedStep, 'after'> & { re
     purpose: repairing(purpose),
     ...(input && { input }),
     ...(purpose.id !== '' && follows === undefined && runStamp && { repeats: runStamp }),
-    ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
+    ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs })) }),
   };
 }
 

@@ -40,6 +40,6 @@ function* cyclesAfter(state: Reads, parent: JobRecord): Generator<readonly [Wall
     if (work === null || run.result !== 'succeeded') continue;
     const { runStamp, endedAtMs } = run;
     const purpose = repeating(inherited(rules, parent, work, hasSeveralChildren));
-    yield [endedAtMs, { purpose, follows: [{ job: name, runStamp, status: 'success', endedAtMs, origins: [] }] }];
+    yield [endedAtMs, { purpose, follows: [{ job: name, runStamp, status: 'success', endedAtMs }] }];
   }
 }

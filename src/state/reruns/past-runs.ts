@@ -249,7 +249,7 @@ function findInHistory(
       purpose: (isCounted ? repairing : repeating)(withGap(sources, job, purpose)),
       ...(input && { input }),
       ...(runStamp && { repeats: runStamp }),
-      ...(parents && { follows: parents.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
+      ...(parents && { follows: parents.map((parent) => ({ ...parent, endedAtMs: atMs })) }),
       isInputLost: runStamp !== undefined && own.length === 0,
       settled,
     };

@@ -66,7 +66,7 @@ export function* planRedo(
     steps.map((step) => findLostInput(state, step)).find((one) => one !== null) ?? findError(job, dated, planner);
   if (error !== null) return error;
   const isOvertaken = job.latestOnly === true && isBeforeSuccess(job, work);
-  const follows = dated.follows.map((run) => ({ ...run, endedAtMs: wallMs(0), origins: [] }));
+  const follows = dated.follows.map((run) => ({ ...run, endedAtMs: wallMs(0) }));
   const planned: PlannedStep = {
     job: name,
     scheduledAtMs:

@@ -25,6 +25,7 @@ import {
   nullable,
   oneOf,
   record,
+  retired,
   type Shape,
   type Static,
   type StaticFields,
@@ -141,15 +142,11 @@ export const parentEnd = record({
   status: oneOf(...endedStatuses),
   /** When the run ended, by the clock of the server that proposed the command. */
   endedAtMs: amount<WallMs>(),
-  /** See `Run.origins`. */
-  origins: listOf(runRef),
+  origins: retired([]),
 });
 export type ParentEnd = Static<typeof parentEnd>;
 
-/**
- * When each parent of a job was due in the first cycle that all of them took part in. For a parent that is itself triggered by
- * other jobs, this is the due time of the job at the start of the chain.
- */
+/** Upgrading from 0.13: when each parent of a job was due in the cycle from which its offsets were learned. */
 export const parentCycle = listOf(record({ job: text<JobName>(), dueMs: amount<WallMs>() }));
 export type ParentCycle = Static<typeof parentCycle>;
 
@@ -272,7 +269,7 @@ export const absenceFields = {
 };
 
 /** An attempt that is stored apart from its run. Backups have this format. Only `run-codec.ts` uses it. */
-export const storedAttempt = record({
+export const attemptFields = {
   job: text<JobName>(),
   stamp: long<Stamp>(),
   node: text<NodeName>(),
@@ -309,12 +306,11 @@ export const storedAttempt = record({
   outputTimes: withFiller(outputTimes, new Uint8Array(0)),
   droppedLines,
   measured,
-  /** Undefined for scheduled runs, and if it isn't known, for example because the run began in an earlier release. */
+  /** Undefined for scheduled runs, and if it isn't known. */
   startedBy: later(startedBy),
   /** The name of the user or token that has requested to stop the attempt. Undefined if it isn't known. */
   stoppedBy: later(text()),
-  /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
-  nodeCounts: later(record({ succeeded: count(), failed: amount() })),
+  nodeCounts: retired(),
   /**
    * The name that the job had when the attempt began. Undefined if the job wasn't renamed since. The output is stored
    * under this name, so that a renamed job keeps gigabytes of output without copying them.
@@ -336,7 +332,8 @@ export const storedAttempt = record({
   /** See `Run`. */
   heldUntilMs: later(amount<WallMs>()),
   failedProcessor,
-});
+};
+export const storedAttempt = record(attemptFields);
 
 /** The stored fields that `AttemptState` stands for. */
 export type StoredState = Pick<
@@ -345,7 +342,7 @@ export type StoredState = Pick<
 >;
 
 /** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
-export type AttemptRecord = Omit<Static<typeof storedAttempt>, 'nodeCounts' | keyof StoredState> & {
+export type AttemptRecord = Omit<Static<typeof storedAttempt>, keyof StoredState> & {
   readonly state: AttemptState;
 };
 
@@ -395,8 +392,8 @@ export const dueRange = record({
 });
 
 /**
- * A series consists of a run and its reruns on failed nodes, which must not repeat the job where it has succeeded. Each
- * run begins a new series, except for these reruns, and for runs on a node that the user has selected.
+ * Upgrading from 0.13: that release repeats failed nodes without a rerun's plan. A series consists of a run and these
+ * repetitions, which must not repeat the job where it has succeeded.
  */
 export const runSeries = record({
   /** Stamp of the run with which the series began. */
@@ -426,10 +423,8 @@ export const rareRunFields = {
       times: listOf(dueRange),
     }),
   ),
-  /** Only in the data of releases before 0.8: the runs at the start of the chain that led to this one. */
-  origins: later(listOf(runRef)),
-  /** Only in the data of release 0.7. The conversion replaces it with `purpose`. */
-  chain: later(record({ job: text<JobName>(), dueMs: amount<WallMs>() })),
+  origins: retired(),
+  chain: retired(),
   /**
    * Whether jobs that follow this run start even if their schedules are paused. If undefined, they do so only after a
    * manual run.

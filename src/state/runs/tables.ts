@@ -93,10 +93,7 @@ export const runTables = {
   chainSteps: table(203, fields(chainStep), inBackups),
   /** The number of a job's records in `chainSteps`. Keys: its permanent ID. */
   chainStepCounts: table(204, field(count()), derivedData),
-  /**
-   * The distances between the parents that release 0.10 has learned. After the upgrade, an entry only says that the job's
-   * `after.offsets` stem from them. Keys: the job that runs after several parents.
-   */
+  /** Upgrading from 0.13: see `learned-offsets.ts`. Keys: the job that runs after several parents. */
   parentCycles: table(57, field(parentCycle), inBackups),
   /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
   deletedWork: table(190, fields(backedUpWork), ofDeletedJobs),

@@ -59,7 +59,7 @@ async function addHosts(cluster: Cluster, size: number): Promise<void> {
   const process = { server: nodeName('s1'), address: '', instance: 'i', attempt: 1, serial: 1, report, copy: null };
   const changes = numbers(size).map((at): SessionChange => {
     const name = hostName(at);
-    const session = { id: name, ...process, end: { how: 'lost', atMs: nowMs } } as const;
+    const session = { id: name, ...process, commandLevel, end: { how: 'lost', atMs: nowMs } } as const;
     return { type: 'open', name, after: null, key: name, token: token.hash, session };
   });
   cluster.server.submit(0, { type: 'addRegistrationToken', token });

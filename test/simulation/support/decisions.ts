@@ -12,7 +12,7 @@ const decided: ReadonlySet<string> = new Set(
     'stamp runStamp node epoch attempt cause scheduledAtMs dueAtMs reason waits for sinceMs stop outcome result',
     'kind fromMs toMs count status successCount errorCount failuresInRow disabled quarantine highWaterMs',
     'openRuns runsWaiting executionsKept executionsRunning executionsWaiting executionsWaitingForNode notesKept',
-    'parentEnds recordedAhead effectiveFromMs scheduleRevision dependentJobs params',
+    'recordedAhead effectiveFromMs scheduleRevision dependentJobs params',
     'total succeeded failed cancelled endedAtMs',
   ].flatMap((line) => line.split(' ')),
 );
@@ -28,6 +28,9 @@ const asRecorded = (name: string): string =>
     /^attempt(?=(?:Opened|Ended|Stopping|Waiting|Dropped|Detached)$|s(?:Kept|Running|Waiting))/,
     'execution',
   );
+
+/** Upgrading from 0.13: its jobs have this list, which is always empty. */
+const withoutRetiredField = (line: string): string => line.replace(' parentEnds=[]', '');
 
 function describe(value: unknown): string {
   if (typeof value !== 'object' || value === null) return asRecorded(String(value));
@@ -69,7 +72,7 @@ export function compareDecisions(
   const first = replica.index;
   for (const entry of entries.slice(first)) {
     const found = decisionsOf(replica, replica.apply(entry));
-    const wanted = expected[replica.index - 1] ?? [];
+    const wanted = (expected[replica.index - 1] ?? []).map(withoutRetiredField);
     if (found.join('\n') === wanted.join('\n')) continue;
     const without = (all: readonly string[], others: readonly string[]): string =>
       all.filter((line) => !others.includes(line)).join('\n  ');

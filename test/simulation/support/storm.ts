@@ -221,7 +221,7 @@ export class Storm {
    * continue to wait.
    */
   #disturbFollower(): void {
-    const waits = (this.#under.read()?.job('joined')?.parentEnds.length ?? 0) > 0;
+    const waits = this.#under.read()?.job('joined')?.waitsFor != null;
     if (!waits) {
       this.simulation.after(lookIntervalMs, () => this.#disturbFollower());
       return;

@@ -7,6 +7,10 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'Refuses a restore before anything is proposed.',
   'actors/notifier/core/incident-messages.ts: if (isUpgradingFrom013(this.#sources.state)) return [];':
     'Decides which messages the leader sends, not what it applies.',
+  'actors/api/reruns/failed-nodes.ts: if (isUpgradingFrom013(services.state)) return failures;':
+    'Decides which nodes a proposed rerun has.',
+  "src/state/runs/not-done/saved-work.ts: if (learned !== undefined && isUpgradingFrom013(ledger)) ledger.overlay.table('parentCycles').put(name, learned);":
+    'Needs the backup of a cluster that has had release 0.10, which a log of the previous release cannot produce.',
   'actors/api/nodes/node-records.ts: if (members === this.#agreeing || isUpgradingFrom013(state)) return;':
     'The leader decides whether it proposes `recordNodes`, which the previous release lacks.',
   'actors/api/problems/problem-watch.ts: if (isUpgradingFrom013(state)) return [];':

@@ -11,6 +11,7 @@ import {
 } from '../../../src/common/units.ts';
 import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import { RELEASE_011_LEVEL } from '../../../src/state/conversion/adopt-rules.ts';
+import { storeLearnedOffsets } from '../../../src/state/conversion/previous-offsets.ts';
 import { storedCalendarDays } from '../../../src/state/runs/chains/leaders.ts';
 import { ParentRuns } from '../../../src/state/runs/chains/parent-runs.ts';
 import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts';
@@ -91,7 +92,10 @@ export class NightWorld {
       job: jobName(job),
       dueMs: wallMs(Date.parse(`2027-03-02T${time}Z`)),
     }));
-    this.state.useRules(RELEASE_011_LEVEL - 1, ({ overlay }) => overlay.table('parentCycles').put(join, learned));
+    this.state.useRules(RELEASE_011_LEVEL - 1, (ledger) => {
+      ledger.overlay.table('parentCycles').put(join, learned);
+      storeLearnedOffsets(ledger);
+    });
     this.state.adoptRules();
   }
 

@@ -20,7 +20,6 @@ import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
 import { withComparablePasswords } from './hidden-passwords.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
-import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
 import { withChosenNodes } from './node-choice.ts';
 import { switchChain } from './per-node-chains.ts';
@@ -172,8 +171,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     const pruned = prune ? (selector ?? new Map()) : null;
-    const relevant = await relevantJobs(client, read, pruned, !dryRun);
-    const stored = await withoutKeptOffsets(client, relevant, read.jobs);
+    const stored = await relevantJobs(client, read, pruned, !dryRun);
     const zoned = await withTimesOfJobs(read, client);
     const mayAsk = !yes && !dryRun;
     const placed = await withChosenNodes(zoned, stored, mayAsk, client, host);

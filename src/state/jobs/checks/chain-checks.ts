@@ -1,15 +1,13 @@
-import type { TimeSliced } from '../../../common/time-slices.ts';
 import { hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import { awaitsAll, offsetOf, parentsOf, waitForPairMs } from '../../runs/chains/after.ts';
 import { neverMeet } from '../../runs/chains/closest-due-times.ts';
 import { usualDistanceMs } from '../../runs/chains/leaders.ts';
-import { outdatedOffsets } from '../../runs/chains/learned-offsets.ts';
 import { mayMissParentsNode } from '../definition/chain-notes.ts';
 import { chainNotes } from '../definition/join-notes.ts';
 import { type Remark, remarks } from '../definition/remarks.ts';
 import { isSameSetting } from '../job-changes.ts';
 import type { SubmittedJob } from '../records.ts';
-import { asSubmitted, type CheckedJob, type JobSet, listed } from './job-set.ts';
+import { type CheckedJob, type JobSet, listed } from './job-set.ts';
 
 /**
  * Warns about a job whose parents are never due within `after.within` of each other. That limit is about their ends, so a job
@@ -42,40 +40,8 @@ function hasNewLinks(set: JobSet, { job }: CheckedJob): boolean {
   const stored = set.stored(job.name);
   if (stored === undefined) return true;
   if (parentsOf(job).length === 0) return false;
-  const isKept = job.after?.offsets == null && set.context.keepsOffsets?.(stored) === true;
-  const hasSameOffsets = isKept || isSameSetting(stored.after?.offsets ?? null, job.after?.offsets ?? null);
+  const hasSameOffsets = isSameSetting(stored.after?.offsets ?? null, job.after?.offsets ?? null);
   return !hasSameOffsets || parentsOf(stored).join() !== parentsOf(job).join() || stored.placement !== job.placement;
-}
-
-const STEPS_PER_SLICE = 200;
-
-/** Announces which offsets the new schedules make outdated. */
-export function* offsetNotes(set: JobSet): TimeSliced<readonly Remark[]> {
-  const { rules, nowMs } = set.context;
-  const before = { job: (name: string) => asSubmitted(set.stored(name)) };
-  const dueMsOf = (root: SubmittedJob): number =>
-    Number(rules.dueTimes(root, nowMs, nowMs)[Symbol.iterator]().next().value);
-  const saved = new Map<string, SubmittedJob>(set.entries.map(({ job }) => [job.name, job]));
-  const notes: Remark[] = [];
-  // The set grows while it is iterated.
-  const later = new Set<string>(set.entries.flatMap(({ job, isSaved }) => (isSaved ? job.name : [])));
-  let visited = 0;
-  for (const name of later) {
-    visited += 1;
-    if (visited % STEPS_PER_SLICE === 0) yield;
-    for (const child of set.stored(name)?.dependentJobs ?? []) later.add(child);
-    const join = before.job(name);
-    if (join?.after?.offsets == null || saved.get(name)?.after?.offsets != null) continue;
-    const known = outdatedOffsets(before, join, dueMsOf);
-    const texts = outdatedOffsets(set, join, dueMsOf)
-      .filter((parent) => !known.includes(parent))
-      .map(
-        (parent) =>
-          `job ${name}: the offset of ${parent} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired`,
-      );
-    notes.push(...remarks('nextPair', 'after', texts));
-  }
-  return notes;
 }
 
 /** Whether a child may not find the files that its parent has written. */

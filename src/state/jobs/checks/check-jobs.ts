@@ -5,7 +5,7 @@ import { type Remark, remarks } from '../definition/remarks.ts';
 import { describeIgnoredKeys } from '../definition/unknown-keys.ts';
 import { isSameSetting } from '../job-changes.ts';
 import { inShortSpelling } from '../spelling/short-keys.ts';
-import { joinWarnings, mayRunElsewhere, offsetNotes, otherNodeNotes, stepNotes } from './chain-checks.ts';
+import { joinWarnings, mayRunElsewhere, otherNodeNotes, stepNotes } from './chain-checks.ts';
 import { describeFirstRun, intervalNotes } from './first-runs.ts';
 import type { CheckedJob, JobSet } from './job-set.ts';
 import { mailNotes } from './mail-notes.ts';
@@ -42,7 +42,7 @@ export function* checkJobs(set: JobSet): TimeSliced<JobsCheck> {
     ...otherNodeNotes(straying.map(({ name }) => name)),
     ...(yield* rateNotes(set)),
   ];
-  const groups = [checks.flatMap(({ own }) => own), checks.flatMap(({ ofChain }) => ofChain), yield* offsetNotes(set)];
+  const groups = [checks.flatMap(({ own }) => own), checks.flatMap(({ ofChain }) => ofChain)];
   const texts = (isNote: boolean): readonly string[] => [
     ...groups.flatMap((group) => firstTexts(textsOf(group, isNote))),
     ...textsOf(shared, isNote),

@@ -18,8 +18,6 @@ export interface CheckedJob {
 /** What is known about the cluster. The checks that need a missing fact are left out. */
 export interface CheckContext extends WarningContext {
   readonly storedJob?: (name: string) => JobRecord | undefined;
-  /** Whether an upgrade has stored the offsets of this join, which stay if its file has none. */
-  readonly keepsOffsets?: (stored: JobRecord) => boolean;
   /** The tags of the nodes on which jobs are expected to run, also of those that are down. */
   readonly expectedNodes?: readonly StringMap[];
   /** Empty if the pool has no rate. */

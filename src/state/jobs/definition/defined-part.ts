@@ -22,6 +22,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'paused_steps',
   'runs_after_pause',
   'pause',
+  // Upgrading from 0.13: that release sends this with the health of a job.
   'keeps_offsets',
   'verdict',
   'earlier_verdict',

@@ -7,6 +7,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { hasCountInside } from '../../nodes/tag-conditions.ts';
 import { findMisspelledTag } from '../../nodes/tag-spellings.ts';
+import { awaitsAll, offsetOf, parentsOf } from '../../runs/chains/after.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { periodOf } from '../../runs/timing/period.ts';
 import { importKeys } from '../import-keys.ts';
@@ -51,7 +52,8 @@ export function refusalsOfSave(
   context: RefusalContext,
   found = findRefusals(job, context),
 ): readonly Refusal[] {
-  if (found.length === 0) return found;
+  const dropped = droppedOffsetRefusals(job, readStored);
+  if (found.length === 0 || dropped.length > 0) return dropped;
   // An imported command does what it did in its former scheduler, whatever that is.
   const isImported = Object.keys(job.metadata ?? {}).some((key) => importKeys.has(key));
   const refusals = found.filter(({ field }) => !isImported || field !== 'executor_config.command');
@@ -61,6 +63,20 @@ export function refusalsOfSave(
   return refusals.filter(
     ({ field, text }) => !known.has(`${field}: ${text}`) || !isSameSetting(valueAt(stored, field), valueAt(job, field)),
   );
+}
+
+/** An upgrade may have stored offsets that the job's file lacks. Without them, the runs of other days would be paired. */
+function droppedOffsetRefusals(job: JobDefinition, readStored: () => JobDefinition | undefined): readonly Refusal[] {
+  const stored = awaitsAll(job) && job.after?.offsets == null ? readStored() : undefined;
+  if (stored === undefined) return [];
+  const parents = parentsOf(job).filter((parent) => offsetOf(stored, parent) !== 0);
+  if (parents.length === 0) return [];
+  const lineWith = (offset?: string): string => {
+    const entries = parents.map((parent) => `${parent}: ${offset ?? stored.after?.offsets?.[parent]}`);
+    return `"offsets: {${entries.join(', ')}}"`;
+  };
+  const text = `the stored job has offsets, without which other runs of its parents are paired. To keep the pairs, add ${lineWith()} to after. To pair the closest due times, add ${lineWith('0s')}`;
+  return [{ field: 'after.offsets', text }];
 }
 
 const properties = new Map(namedFields.map(({ key, property }) => [key, property]));

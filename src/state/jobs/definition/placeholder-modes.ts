@@ -7,11 +7,7 @@ import type { SubmittedJob } from '../records.ts';
 import { isEnvironmentKey } from './environment-config.ts';
 import type { Refusal } from './refusal.ts';
 
-/*
- * Release 0.6 sent variables, dates and placeholders without a value as they are. Jobs that it has stored must continue
- * to do so, and their records look like all others. So the full rules only apply to jobs that have a setting for them.
- * Files and the API add it to the jobs for which it matters.
- */
+/* Each stored job whose results depend on the mode states it. Files and the API add `strict`, and a restore of Dkron's jobs `basic`. */
 
 export type PlaceholderMode = 'strict' | 'basic';
 

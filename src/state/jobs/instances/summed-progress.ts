@@ -52,7 +52,6 @@ const sums = {
   attemptsWaitingForNode: 'only_instances',
   attemptsWaitingForPool: 'only_instances',
   recordedAhead: 'only_instances',
-  parentEnds: 'only_instances',
   latestRun: 'only_instances',
   latestOtherRun: 'only_instances',
   oldestOpenRun: 'only_instances',

@@ -39,7 +39,7 @@ export const backedUpWork = record({
   nodes: later(listOf(nodeRow)),
   /** The same for the inputs of its past cycles. */
   steps: later(listOf(chainStep)),
-  /** Set if an upgrade has stored the job's `after.offsets`, so that its file may lack them. */
+  /** Upgrading from 0.13: the job's entry in `parentCycles`. */
   learned: later(parentCycle),
   /** Like `nodes`, for those that no longer match. */
   idleNodes: later(listOf(nodeRow)),

@@ -3,6 +3,7 @@ import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
@@ -182,7 +183,7 @@ export function restoreWork(
   for (const row of idleNodes)
     if (ledger.nodeRows.row(name, row.node) === undefined) ledger.nodeRows.keepIdle(name, row);
   for (const step of steps) putStep(ledger, name, step);
-  if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
+  if (learned !== undefined && isUpgradingFrom013(ledger)) ledger.overlay.table('parentCycles').put(name, learned);
   // A restore has already listed the planned runs that have become due since the backup.
   if (isFirst) forgetNotDone(ledger, name, 'limited');
   for (const run of runs) {

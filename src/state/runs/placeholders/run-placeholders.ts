@@ -20,7 +20,7 @@ import { fillRunFacts, hasRunFacts, type RunFacts } from './run-facts.ts';
 export function placeholderLookupOf(start: AttemptStart): PlaceholderLookup {
   const { params = {}, secrets, parents = [], clusterValues = {} } = start;
   const values = parents.flatMap((parent) => Object.entries(parent.values));
-  // Release 0.6 only replaced the due time in runs that had other values too.
+  // The mode `basic` only replaces the due time in runs that have other values too.
   const hasDueTime =
     hasStrictPlaceholders(start.executorConfig) ||
     start.params !== undefined ||

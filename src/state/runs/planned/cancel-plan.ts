@@ -13,7 +13,6 @@ import type { PlannedRunRef, Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
-import { redateCancellation } from './plan-expiry.ts';
 import { acceptsEvent, isEndedState } from './plan-state.ts';
 import {
   asOwnRecord,
@@ -75,10 +74,7 @@ export function cancelPlan(ledger: Ledger, plan: Plan, who: string, out: Change[
 }
 
 function cancelUnopened(ledger: Ledger, plan: Plan, who: string): boolean {
-  const { run } = plan;
-  const nowMs = ledger.nowMs;
-  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', who), nowMs));
-  redateCancellation(ledger.runs, run.plan, nowMs);
+  ledger.runs.plans.change(plan, 'cancel', withoutStart(plan.run, because('cancelled', who), ledger.nowMs));
   return true;
 }
 

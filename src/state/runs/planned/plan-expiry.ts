@@ -2,7 +2,6 @@ import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { retentionAgeMs } from '../history/retention.ts';
 import { hasJob, readOwn } from './find-plan.ts';
-import type { PlanStores } from './plan-events.ts';
 import { checkDeletion } from './plan-holds.ts';
 import { begunKey, expiryLists, limits, listKey, parseBegun, parseListKey, planLists } from './plan-keys.ts';
 import { isEndedState } from './plan-state.ts';
@@ -16,14 +15,6 @@ const settledMsOf = ({ plan, endedAtMs }: PlannedRecord): number =>
 /** Whether the key may be used for another run, although the result of this one is still stored. */
 export const isKeyFree = ({ state, run }: Plan, nowMs: WallMs): boolean =>
   state === 'settled' && nowMs >= settledMsOf(run) + limits.endedPlanMs;
-
-/** Release 0.11 gives a cancelled run its planned time as its end, which can be years away. Lets it expire from now on. */
-export function redateCancellation({ plans, reads }: PlanStores, ref: PlanRef, nowMs: WallMs): void {
-  const own = readOwn(reads, ref);
-  if (own === undefined || !isCancelled(own.run) || own.run.endedAtMs <= nowMs) return;
-  plans.change(own, 'annotate', { ...own.run, plan: { ...own.run.plan, settledMs: nowMs } });
-  plans.awaitExpiry(listKey(planLists.cancelled, nowMs + limits.endedPlanMs, ref));
-}
 
 /** Checks up to `most` keys of each list whose time has come, and deletes those that nothing keeps. */
 export function removeExpiredPlans(ledger: Ledger, nowMs: WallMs, most: number): void {

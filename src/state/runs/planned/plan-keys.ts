@@ -26,17 +26,12 @@ export const planLists = {
   dueOf: (jobId: string): string => `job\0${jobId}\0`,
   allAsleep: 'asleep\0',
   asleepOf: (jobId: string): string => `asleep\0${jobId}\0`,
-  /** Only the rules of release 0.11 add to this list: due runs that aren't open, because their job had no room. */
-  allWaiting: 'waiting\0',
-  waiting: (jobId: string): string => `waiting\0${jobId}\0`,
   /** Runs that have ended or were cancelled, and those that could not start, by the time at which they may expire. */
   ended: 'ended\0',
   failed: 'failed\0',
-  /** The same for runs that release 0.11 has cancelled. It has put them into `ended` by the time of the run. */
-  cancelled: 'cancelled\0',
 } as const;
 
-export const expiryLists = [planLists.ended, planLists.failed, planLists.cancelled] as const;
+export const expiryLists = [planLists.ended, planLists.failed] as const;
 
 /** The entry with the stamp and the state of a run that is among the runs of its job. */
 export const allBegun = 'begun\0';
@@ -88,10 +83,7 @@ export function entriesOfPlan({ state, home, run }: Plan): readonly IndexEntry[]
   if (home === 'job') return [[begunKey(plan), `${runStamp} ${state}`]];
   if (isEndedState(state)) return plan.repetition === undefined ? [] : [[repeatedOfJob(plan.jobId) + plan.id, '']];
   const timer = state === 'planned' ? planLists.due : planLists.retries;
-  const next =
-    state === 'queued'
-      ? listKey(planLists.waiting(plan.jobId), scheduledAtMs, plan)
-      : listKey(timer, plan.startsAtMs, plan);
+  const next = listKey(timer, plan.startsAtMs, plan);
   if (plan.retry === undefined)
     return [
       [next, ''],

@@ -35,32 +35,16 @@ export type UpcomingRef = ReturnType<typeof parseListKey> & { readonly position:
 
 /** Yields the runs that haven't begun, in the order in which they start, including those of deleted jobs. */
 export function* upcomingRefs(state: Reads, job: JobName | null, fromMs = 0, after = ''): Generator<UpcomingRef> {
-  const lists =
-    job === null ? [planLists.allWaiting, planLists.due] : [planLists.dueOf(state.get('jobIds', job) ?? '')];
-  const firstList = Math.max(
-    0,
-    lists.findIndex((list) => after.startsWith(list)),
-  );
-  for (const list of lists.slice(firstList)) {
-    const next = after.startsWith(list) ? `${after}\0` : list;
-    for (const part of list === planLists.allWaiting ? queuesFrom(state, next) : [list]) {
-      const first = part + timeKey(fromMs);
-      const isContinued = next > first;
-      for (const position of keysOf(state, part, isContinued ? next : first))
-        yield { ...parseListKey(position), position };
-    }
-  }
-}
-
-/** Waiting runs are sorted by job first, so the queue of each job has to be searched for a time. */
-function* queuesFrom(state: Reads, position: string): Generator<string> {
-  for (const { jobId } of firstOfEachJob(state, planLists.allWaiting, position)) yield planLists.waiting(jobId);
+  const list = job === null ? planLists.due : planLists.dueOf(state.get('jobIds', job) ?? '');
+  const first = list + timeKey(fromMs);
+  const next = after.startsWith(list) ? `${after}\0` : list;
+  for (const position of keysOf(state, list, next > first ? next : first))
+    yield { ...parseListKey(position), position };
 }
 
 /** Whether a client's text can be such a position. */
 export const isPosition = (text: string): boolean =>
-  Buffer.byteLength(text) < 1_000 &&
-  [planLists.allWaiting, planLists.due, planLists.allOfJobs].some((list) => text.startsWith(list));
+  Buffer.byteLength(text) < 1_000 && [planLists.due, planLists.allOfJobs].some((list) => text.startsWith(list));
 
 export function* keysOf(state: Reads, list: string, first: string): Generator<string> {
   let length = FIRST_KEYS;
@@ -77,8 +61,8 @@ export function* keysOf(state: Reads, list: string, first: string): Generator<st
 }
 
 /** Yields the first entry of each job in a list that is sorted by job first. */
-function* firstOfEachJob(state: Reads, list: string, first = list): Generator<ReturnType<typeof parseListKey>> {
-  for (let from = first; ; ) {
+function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeof parseListKey>> {
+  for (let from = list; ; ) {
     const keys: string[] = [];
     state.scan('planIndex', list, (key) => keys.push(key) === 0, from);
     if (keys[0] === undefined) return;
@@ -104,7 +88,6 @@ const RUNS_PER_SEARCH = 200;
 /** Returns the IDs of the jobs with a run or a retry in this period that isn't open. It may also return those with an earlier one. */
 export function jobsWithDuePlans(state: Reads, fromMs: number, untilMs: number): ReadonlySet<string> {
   const jobIds = new Set<string>();
-  for (const { jobId } of firstOfEachJob(state, planLists.allWaiting)) jobIds.add(jobId);
   for (const [byTime, byJob] of [
     [planLists.due, planLists.allOfJobs],
     [planLists.retries, planLists.allAsleep],

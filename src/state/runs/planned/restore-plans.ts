@@ -7,7 +7,6 @@ import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { planOfKey } from './find-plan.ts';
 import { planListChanged } from './plan-events.ts';
-import { redateCancellation } from './plan-expiry.ts';
 import {
   hasBegun,
   isApart,
@@ -54,7 +53,6 @@ export function restorePlan(ledger: Ledger, run: PlannedRecord, nowMs: WallMs, o
     // A run that is not done gets this state when the list of its job arrives, and must not expire until then.
     plans.change(known, 'settle', mayBeListed(run) ? { ...run, plan: { ...run.plan, restoredMs: nowMs } } : run);
     planListChanged(ledger.runs, run.job, workOfPlan(run));
-    redateCancellation(ledger.runs, run.plan, nowMs);
   } else if (hasPassedSinceBackup(run, nowMs)) missPlan(ledger, { ...run, succeeded: 0, failed: 0 }, nowMs, out);
   else plans.change(undefined, 'plan', run);
 }

@@ -10,7 +10,6 @@ import {
   later,
   oneOf,
   record,
-  type Shape,
   type Static,
   text,
   wrong,
@@ -89,16 +88,20 @@ function withoutStoredState<Stored extends StateTail>(stored: Stored): Omit<Stor
   return rest;
 }
 
-const attemptShape: Shape<AttemptRecord> = {
-  write: (attempt, here) => storedAttempt.write({ ...attempt, ...storedStateOf(attempt.state) }, here),
-  read(plain, here) {
-    // Each copy of the fields takes about as long as decoding them.
-    const { outcome, late, awaitsUntilMs, isReported, runningAtMs, ...attempt } = storedAttempt.read(plain, here);
-    return Object.assign(attempt, { state: stateOfStored(outcome, { late, awaitsUntilMs, isReported, runningAtMs }) });
-  },
-};
+/** `stored` may have further fields, which the attempt then has too. */
+export const attemptCodecOf = (stored: typeof storedAttempt): RecordCodec<AttemptRecord> =>
+  fields({
+    write: (attempt, here) => stored.write({ ...attempt, ...storedStateOf(attempt.state) }, here),
+    read(plain, here) {
+      // Each copy of the fields takes about as long as decoding them.
+      const { outcome, late, awaitsUntilMs, isReported, runningAtMs, ...attempt } = stored.read(plain, here);
+      return Object.assign(attempt, {
+        state: stateOfStored(outcome, { late, awaitsUntilMs, isReported, runningAtMs }),
+      });
+    },
+  });
 
-export const attemptCodec: RecordCodec<AttemptRecord> = fields(attemptShape);
+export const attemptCodec = attemptCodecOf(storedAttempt);
 
 /** The fields of an attempt that differ from those of its run, and that not all attempts have. The usual ones come first. */
 const attemptTail = record({
@@ -143,7 +146,15 @@ const plainAttempt = (attempt: AttemptRecord): Plain => [
   attemptTail.write(tailOf(attempt), ''),
 ];
 
-export const encodeRun = (run: Run): Uint8Array =>
+/** `tail` may have further fields, which the run then has too. */
+export const runCodecOf = (tail: typeof runTail): RecordCodec<Run> => ({
+  encode: (run) => encodeWithTail(tail, run),
+  decode: (bytes) => decodeWithTail(tail, bytes),
+});
+
+export const { encode: encodeRun, decode: decodeRun } = runCodecOf(runTail);
+
+const encodeWithTail = (tail: typeof runTail, run: Run): Uint8Array =>
   encodeFields([
     run.job,
     run.runStamp,
@@ -155,14 +166,14 @@ export const encodeRun = (run: Run): Uint8Array =>
     run.succeeded,
     run.failed,
     run.lost,
-    runTail.write(run, ''),
+    tail.write(run, ''),
     run.attempts.map(plainAttempt),
   ]);
 
 const choice = <Choice>(reader: FieldReader, choices: readonly Choice[]): Choice =>
   choices[reader.number()] ?? wrong('a known position in a list', null);
 
-export function decodeRun(bytes: Uint8Array): Run {
+function decodeWithTail(tail: typeof runTail, bytes: Uint8Array): Run {
   const reader = openFields(bytes, 'run');
   const attempts: AttemptRecord[] = [];
   const run: Run = {
@@ -177,7 +188,7 @@ export function decodeRun(bytes: Uint8Array): Run {
     failed: reader.number(),
     lost: reader.number(),
     attempts,
-    ...runTail.read(reader.plain(), ''),
+    ...tail.read(reader.plain(), ''),
   };
   reader.list((field) => attempts.push(readAttempt(field.tuple('attempt'), run)));
   return run;

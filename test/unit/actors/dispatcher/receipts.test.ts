@@ -2,8 +2,6 @@ import { expect, it } from 'vitest';
 import { Receipts } from '../../../../actors/dispatcher/receipts.ts';
 import { attemptIdOf, nodeName, stamp, term } from '../../../../src/common/units.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
-import { tableKey } from '../../../../src/state/machine/keys.ts';
-import { tables } from '../../../../src/state/machine/tables.ts';
 import { identitySecretName } from '../../../../src/state/nodes/records.ts';
 import { outboundTag } from '../../../../src/state/nodes/targets.ts';
 import type { Receipt } from '../../../../src/state/runs/attempts/node-messages.ts';
@@ -48,16 +46,4 @@ it('ignores receipts of another agent, for another term, or with a cut signature
   expect(check(receipts.forTerm(other, term(7)), receipts.forStamp(other, stamp(99n)))).toMatchObject(nothing);
   expect(check(receipts.forTerm(node, term(6)))).toMatchObject(nothing);
   expect(check({ receipt: { kind: 'stamp', value: 'x', signatures: [new Uint8Array(3)] } })).toMatchObject(nothing);
-});
-
-it('believes an agent that was registered without receipts only until it connects again', () => {
-  const { state, check } = leaderWith(['a']);
-  const { needsReceipts: _, ...agent } = state.reader.get('outboundAgents', node) ?? expect.fail();
-  state.store.publish([{ key: tableKey('outboundAgents', node), value: tables.outboundAgents.encode(agent) }]);
-  const converted = new StateHarness(state.store);
-  expect(check().seen?.lastStamp).toBe(99n);
-  const session = converted.reader.get('agentSessions', node) ?? expect.fail();
-  const open = { type: 'open', name: node, after: session.id, key: 'k', token: null, session } as const;
-  converted.apply({ type: 'changeAgentSessions', nowMs: state.nowMs, changes: [open] });
-  expect(check()).toMatchObject(nothing);
 });

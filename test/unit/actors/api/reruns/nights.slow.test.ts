@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RELEASE_011_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
@@ -43,29 +44,30 @@ describe('a join', () => {
     expect([of('r', world.until('2027-03-03T12:00Z')), world.notDone()]).toEqual([expect.arrayContaining([pair]), []]);
   });
 
-  it('keeps the pairs that release 0.10 has learned, until the schedule of a parent changes', () => {
+  it('keeps the pairs that release 0.10 has learned, until somebody states others', () => {
     const world = new NightWorld(START).save('o', daily('06:00')).save('p', daily('20:00'));
     world.save('r', { after: { jobs: ['o', 'p'], within: '18h' } });
     world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
     world.until('2027-03-03T12:00Z');
-    world.save('r', { retries: 1 });
+    const body = JSON.stringify({ name: 'r', command: 'work', after: { jobs: ['o', 'p'], within: '18h' } });
+    expect(textOf(world.api.send('POST', '/v1/jobs', { body }))).toContain('To keep the pairs, add');
     expect(world.state.job('r').after?.offsets).toEqual({ p: '14h' });
     expect(of('r', world.until('2027-03-04T23:00Z'))).toEqual([
       'r 03-03 06:00 o=03-03 06:00 p=03-03 20:00',
       'r 03-04 06:00 o=03-04 06:00 p=03-04 20:00',
     ]);
-    world.save('p', daily('07:00')).save('r', {});
+    world.save('r', { after: { jobs: ['o', 'p'], offsets: { p: '0s' } } }).save('r', { after: { jobs: ['o', 'p'] } });
     expect(world.state.job('r').after?.offsets).toBeUndefined();
   });
 
-  it('keeps such pairs after a restore, when it is saved without offsets', () => {
+  it('keeps such pairs after a restore', () => {
     const after = { jobs: ['o', 'p'], within: '18h' };
     const world = new NightWorld(START).save('o', daily('06:00')).save('p', daily('20:00')).save('r', { after });
     world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
     world.until('2027-03-03T12:00Z');
     const restored = new NightWorld('2027-03-03T13:00:00Z');
     restoreBytes(restored.state, backupBytes(world.state), (command) => restored.state.apply(command));
-    expect(restored.save('r', { after }).state.job('r').after?.offsets).toEqual({ p: '14h' });
+    expect(restored.state.job('r').after?.offsets).toEqual({ p: '14h' });
   });
 
   it('gets no offsets from the upgrade if its pairs stay, and its blocked night can be repaired', () => {

@@ -82,31 +82,17 @@ it('apply shows the pair of a new join, with both choices if they are far apart'
   expect([exitCode, (await apply(farApart)).error]).toEqual([0, expect.not.stringContaining('cycle')]);
 });
 
-it('offsets from an upgrade are no difference from the file', async () => {
+it('apply refuses a file that lacks the offsets from an upgrade, and names the lines between which to choose', async () => {
   const world = new NightWorld(START);
   const { apply, diff } = await applying(world);
   await apply(farApart);
   world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
+  expect((await apply(farApart)).error).toMatch(/add "offsets: \{p: 14h\}" to after. .* add "offsets: \{p: 0s\}"/);
   expect(world.state.job('r').after?.offsets).toEqual({ p: '14h' });
-  expect(await diff(farApart)).toMatchObject({ exitCode: 0 });
-});
-
-it.each([
-  { schedule: '0 5 20 * * *', offsets: { p: '14h' }, notes: 0 },
-  { schedule: '0 0 7 * * *', offsets: undefined, notes: 1 },
-])('apply only notes that it removes an offset from an upgrade if it does so ($schedule)', async (expected) => {
-  const world = new NightWorld(START);
-  const { apply } = await applying(world);
-  await apply(farApart);
-  world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
-  world.until('2027-03-04T00:00Z');
-  const moved = farApart.map((job) => (job.name === 'p' ? { ...job, schedule: expected.schedule } : job));
-  const first = await apply(moved);
-  const second = await apply(moved);
-  expect(first.error.match(/job r: the offset of p doesn't fit/g) ?? []).toHaveLength(expected.notes);
-  expect(first.error).not.toContain('to confirm this pair');
-  expect(second.error).not.toContain('offset');
-  expect(world.state.job('r').after?.offsets ?? undefined).toEqual(expected.offsets);
+  const after = { jobs: ['o', 'p'], within: '18h', offsets: { p: '14h' } };
+  expect(await diff(farApart.map((job) => (job.name === 'r' ? { ...job, after } : job)))).toMatchObject({
+    exitCode: 0,
+  });
 });
 
 it('apply says where deliveries can be dropped or overtaken', async () => {

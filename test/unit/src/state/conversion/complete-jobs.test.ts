@@ -1,19 +1,27 @@
 import { expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { listOf, record } from '../../../../../src/encoding/shapes.ts';
 import { RELEASE_08_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
+import { progressFields } from '../../../../../src/state/jobs/records.ts';
+import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { fields, withChecksum } from '../../../../../src/state/machine/table-row.ts';
 import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
 import { readCycles } from '../../../../../src/state/runs/chains/cycle-reads.ts';
 import { forgetCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import { forgetNotDone } from '../../../../../src/state/runs/not-done/not-done-ledger.ts';
 import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
 import type { ParentEnd } from '../../../../../src/state/runs/records.ts';
+import { parentEnd } from '../../../../../src/state/runs/records.ts';
+import type { StoreWrite } from '../../../../../src/store/port.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const name = jobName('a');
 const previousRelease = (): StateHarness => new StateHarness(undefined, RELEASE_08_LEVEL - 1);
+
+const formerProgress = withChecksum(fields(record({ ...progressFields, parentEnds: listOf(parentEnd) })));
 
 /** Removes a child's cycles, and returns the results of its parents in the form that release 0.7 stores in the job. */
 function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] {
@@ -21,25 +29,34 @@ function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] 
   forgetCycles(ledger, child.name);
   return results.map(({ parent, runStamp, endedAtMs }) => {
     const job = jobName(parentsOf(child)[parent] ?? '');
-    return { job, status: 'success', runStamp, endedAtMs, origins: [] };
+    return { job, status: 'success', runStamp, endedAtMs };
   });
 }
 
 /** Removes what release 0.7 doesn't store, converts the state, and adopts the newer rules. */
 function upgrade(before: StateHarness): StateHarness {
   const ledger = new Ledger(before.reader);
+  const rewritten: StoreWrite[] = [];
   for (const { name: job } of before.reader.jobsAfter('', 10)) {
     forgetNotDone(ledger, job);
     const stored = ledger.job(job);
     if (stored !== undefined) {
       const parentEnds = takeParentEnds(ledger, stored);
-      ledger.changeProgress(stored, { failure: null, lastDone: null, failuresInRow: 0, parentEnds });
+      const progress = ledger.changeProgress(stored, {
+        failure: null,
+        lastDone: null,
+        failuresInRow: 0,
+        waitsFor: null,
+      });
+      const value = formerProgress.encode({ ...progress, parentEnds });
+      rewritten.push({ key: tableKey('progress', job), value });
     }
     for (const { purpose: _, ...run } of before.reader.runs(job)) ledger.runs.put(run);
   }
   const counters = { ...before.reader.meta(), origin: 1, format: 3 };
   const { tables, singles } = ledger.drain();
   before.store.publish(stateWrites({ tables, singles: { ...singles, counters } }, before.reader.appliedIndex()));
+  before.store.publish(rewritten);
   const after = new StateHarness(before.store);
   after.nowMs = before.nowMs;
   after.adoptRules();

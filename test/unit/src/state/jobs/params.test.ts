@@ -20,11 +20,7 @@ describe('job parameters', () => {
   it('job parameters are returned as they were submitted', () => {
     const { error, job } = declare([day, table, { name: 'note' }]);
     expect(error).toBeNull();
-    expect(JSON.parse(jobJson({ ...job, parentEnds: [] } as unknown as JobRecord)).params).toEqual([
-      day,
-      table,
-      { name: 'note' },
-    ]);
+    expect(JSON.parse(jobJson(job as unknown as JobRecord)).params).toEqual([day, table, { name: 'note' }]);
     expect(declare([]).job.params).toBeNull();
   });
 

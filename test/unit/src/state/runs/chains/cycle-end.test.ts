@@ -135,19 +135,6 @@ describe('the default of within', () => {
   });
 });
 
-describe('an offset from the upgrade', () => {
-  it.each([
-    ['0 5 20 * * *', { p: '14h' }],
-    ['0 0 16 * * *', undefined],
-  ])('becomes, when its parent moves to %s, %j at once and for good', (schedule, offsets) => {
-    const world = join(['o', 'p'], '0 0 6 * * *', '0 0 20 * * *');
-    world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
-    world.until('2027-03-03T12:00Z');
-    expect(world.save('p', { schedule }).state.job('r').after?.offsets).toEqual(offsets);
-    expect(world.save('r', {}).save('r', {}).state.job('r').after?.offsets).toEqual(offsets);
-  });
-});
-
 it('a join runs again if the step is repaired for which a manual run has stood in', () => {
   const world = diamond('@manually');
   world.behaviour = (job) => ({ fails: job === 'b' });
