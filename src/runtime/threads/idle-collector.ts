@@ -128,12 +128,16 @@ export class IdleCollector {
   }
 }
 
+/** From this size on, a heap that doubles would cost more memory than its rarer collections are worth. */
+const LARGE_HEAP_BYTES = 128 << 20;
+
 /**
- * Makes all threads collect their garbage when their heap has grown by a quarter. On a host with much memory, V8 would
- * let it grow to four times its size. Call this when the code is loaded: afterwards, V8 rejects the code cache.
+ * Makes all threads collect their garbage when their heap has doubled. On a host with much memory, V8 would let it grow to
+ * four times its size. Call this when the code is loaded: afterwards, V8 rejects the code cache.
  */
 export function tuneGarbageCollection(): void {
-  setFlagsFromString('--heap-growing-percent=25');
+  // A small heap is mostly code, which each collection marks again. With a quarter, that takes a tenth of the time of a launch.
+  setFlagsFromString('--heap-growing-percent=100');
   // The helper threads would mostly wait for each other, which takes a tenth of the CPU time of a burst.
   setFlagsFromString('--no-parallel-scavenge');
   // For `BufferCollector`.
@@ -142,9 +146,12 @@ export function tuneGarbageCollection(): void {
 
 /** Starts to monitor the heap of this thread. Returns a function that stops it. */
 export function collectWhenIdle(): () => void {
-  const collector = new IdleCollector(openHeap());
+  const heap = openHeap();
+  const collector = new IdleCollector(heap);
   let timer: NodeJS.Timeout | null = null;
   const lookAfter = (looks: number): void => {
+    // V8 has only one such setting for all threads.
+    if (heap.usedBytes() > LARGE_HEAP_BYTES) setFlagsFromString('--heap-growing-percent=25');
     timer = setTimeout(() => lookAfter(collector.look(looks)), looks * LOOK_MS).unref();
   };
   lookAfter(1);
