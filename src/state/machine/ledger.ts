@@ -182,6 +182,8 @@ export class Ledger {
   #meta: StateMeta;
   /** Gives access to tables for which this class has no methods, because only a few commands use them. */
   readonly overlay: Overlay;
+  /** For functions that also work with the committed state. */
+  readonly reads: TableReader & { readonly job: (name: string) => JobRecord | undefined };
   readonly #settings: OverlayTable<JobSettings>;
   readonly #progress: OverlayTable<Progress>;
   /** The jobs that were used recently. Decoding a definition would take a fifth of the time for a launch. */
@@ -205,6 +207,7 @@ export class Ledger {
     const readZone = (name: string) => overlay.table('zones').get(name);
     const ofCluster = zones && new ClusterZones(zones, () => this.timezone, readZone);
     this.runs = new RunLedger(overlay, (name) => this.#zoneOf(name, ofCluster));
+    this.reads = { ...this.runs.reads, single: (name) => overlay.single(name), job: (name) => this.job(name) };
     this.nodeRows = new RowLedger(overlay);
     this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);
@@ -274,12 +277,6 @@ export class Ledger {
     const job = withProgress(settings, progress);
     this.#jobs.set(name, job);
     return job;
-  }
-
-  /** For functions that also work with the committed state. */
-  get reads() {
-    const single: TableReader['single'] = (name) => this.overlay.single(name);
-    return { ...this.runs.reads, single, job: (name: string) => this.job(name) };
   }
 
   /** Visits the jobs after the one with this name, in key order. */
