@@ -29,7 +29,12 @@ export class UndoneJobs {
 
   /** Passes the jobs to `done`, immediately or later. */
   read(done: (undone: UndoneByJob) => void): void {
-    this.#reads.get('', (found) => runInSlices(readUndoneJobs(this.#sources), this.#sources.after, found), done);
+    const { state, after } = this.#sources;
+    this.#reads.get(
+      '',
+      (found) => runInSlices(state.forPageInSlices(readUndoneJobs(this.#sources)), after, found),
+      done,
+    );
   }
 }
 
