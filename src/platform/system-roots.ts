@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import tls from 'node:tls';
+import { createRequire } from 'node:module';
+import { rootCertificates } from 'node:tls';
 import { inEtc } from './system.ts';
 
 /** Files in which Unix systems store their trusted certificates. This is the same list as in Go. */
@@ -21,7 +22,7 @@ export function systemRoots(): Buffer | undefined {
   const added = [NODE_EXTRA_CA_CERTS, SSL_CERT_FILE].flatMap((file) => readRoots(file) ?? []);
   const own = rootsOfSystem();
   if (added.length === 0) return own;
-  return Buffer.from([own ?? tls.rootCertificates.join('\n'), ...added].join('\n'));
+  return Buffer.from([own ?? rootCertificates.join('\n'), ...added].join('\n'));
 }
 
 function rootsOfSystem(): Buffer | undefined {
@@ -41,9 +42,13 @@ function readRoots(file: string): Buffer | undefined {
   }
 }
 
-/** Available since Node.js 22.15. */
-const { getCACertificates } = tls as { readonly getCACertificates?: (kind: 'default' | 'system') => readonly string[] };
+interface NewerTls {
+  /** Available since Node.js 22.15, so it can't be imported. */
+  readonly getCACertificates?: (kind: 'default' | 'system') => readonly string[];
+}
 
 /** Windows only downloads public root certificates when its own programs need them, so those of Node.js are added. */
-const windowsRoots = (): Buffer | undefined =>
-  getCACertificates && Buffer.from([...getCACertificates('default'), ...getCACertificates('system')].join('\n'));
+function windowsRoots(): Buffer | undefined {
+  const { getCACertificates }: NewerTls = createRequire(import.meta.url)('node:tls');
+  return getCACertificates && Buffer.from([...getCACertificates('default'), ...getCACertificates('system')].join('\n'));
+}

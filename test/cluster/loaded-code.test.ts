@@ -27,6 +27,12 @@ const reporter = `const vm = require('node:vm');
       super(source, options);
       require('node:fs').appendFileSync(__dirname + '/scripts', JSON.stringify([process.pid + ' ' + threadId, options.filename]) + '\\n');
     }
+  };
+  const { prototype } = require('node:module');
+  const load = prototype.require;
+  prototype.require = function (id) {
+    if (id.startsWith('node:') && id !== 'node:fs') require('node:fs').appendFileSync(__dirname + '/builtins', id + '\\n');
+    return load.call(this, id);
   };`;
 
 const folder = new TemporaryFolder();
@@ -71,6 +77,11 @@ it.each([
 
 it('lmdb is loaded without its encoder and its cache', () => {
   expect(['lmdb', 'msgpackr', 'weak-lru-cache'].filter((name) => packages.has(name))).toEqual(['lmdb']);
+});
+
+it('no thread loads the modules of Node.js for TLS and HTTP/2 before it needs them', () => {
+  const loaded = new Set(readFileSync(join(folder.path, 'builtins'), 'utf8').split('\n'));
+  expect(['node:http', 'node:http2', 'node:https', 'node:tls'].filter((id) => loaded.has(id))).toEqual(['node:http']);
 });
 
 it('a client without compression gets the files of the web interface, which the node only keeps compressed', async () => {

@@ -11,6 +11,11 @@ const loading =
  */
 export const lazyBuiltins = {
   name: 'lazy-builtins',
+  // undici's client for HTTP/2 reads `node:http2` as soon as it is evaluated.
+  transform: {
+    filter: { id: /[\\/]undici[\\/]lib[\\/]dispatcher[\\/]client\.js$/ },
+    handler: (code) => code.replace(/require\('\.\/client-h2\.js'\)/, '(client, socket) => $&(client, socket)'),
+  },
   renderChunk: (code) =>
     code.replace(loading, '$1new Proxy({}, { get: (found, name) => (found[name] ??= $2[name]) });'),
 };
