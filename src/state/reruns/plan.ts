@@ -19,6 +19,7 @@ import { everyJob, selectsJob } from '../jobs/job-selector.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { scanInSlices } from '../machine/table-slices.ts';
 import { isRunnable } from '../pauses/pause-rules.ts';
 import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { shortHash } from '../problems/causes.ts';
@@ -39,7 +40,7 @@ import { findUndonePlan } from '../runs/not-done/undone-plans.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
-import { keyOfRun, type RunRef } from '../runs/records.ts';
+import { keyOfRun, type Run, type RunRef } from '../runs/records.ts';
 import { mayBeHeld } from '../runs/timing/held-work.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { findLaterSteps, findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
@@ -55,7 +56,7 @@ import {
   pastRunOf,
   readListed,
 } from './past-runs.ts';
-import { type FurtherRuns, type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
+import { type FurtherRuns, type PlannedStep, type RerunRequest, type RerunStep, rerunCauses } from './records.ts';
 import { isRerunActive } from './reruns.ts';
 import { stepsPrefix } from './step-keys.ts';
 import { TriggeredWork, workKey } from './triggered-work.ts';
@@ -163,7 +164,10 @@ export function* planChosenRuns(
   return yield* draft.complete();
 }
 
-/** A job that is running may already repair its failure. But each planned run is separate work, such as one customer's. */
+/** Whether this open run keeps users from choosing other runs of its job. It may already repair their failure. */
+export const preventsChoice = (run: Run): boolean => planKeyOf(run) === undefined && !mayBeHeld(run);
+
+/** Each planned run is separate work, such as one customer's, so it can be repeated while its job is running. */
 function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly ChosenRun[]): TimeSliced<void> {
   const { sources, leftOut } = draft;
   const times = chosen.map(({ atMs }) => atMs);
@@ -176,9 +180,7 @@ function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly Chose
     plans.length === chosen.length
       ? [...new Map(plans.map((run) => [`${run.atMs} ${run.purpose.id}`, run])).values()]
       : yield* readListed(sources.state, job, period);
-  const isRunning = [...sources.openWorkOf(job.name).values()].some(
-    (run) => planKeyOf(run) === undefined && !mayBeHeld(run),
-  );
+  const isRunning = [...sources.openWorkOf(job.name).values()].some(preventsChoice);
   for (const [at, one] of chosen.entries()) {
     const found = yield* findChosenRun(sources, job, one, listed);
     const runs = found.filter((run) => !isRunning || planKeyOf(run) !== undefined);
@@ -599,7 +601,7 @@ class PlanDraft {
 }
 
 /** Returns the latest work that has started on any node. It answers `findLaterWork` for all runs of a job together. */
-function findLatestStart({ state, nowMs }: PlanSources, job: JobName): WorkRef {
+export function findLatestStart({ state, nowMs }: Pick<PlanSources, 'state' | 'nowMs'>, job: JobName): WorkRef {
   const started = state.runs(job).flatMap((run) => (run.allAttempts.length > 0 ? (purposeOf(run) ?? []) : []));
   const past: readonly WorkRef[] = started.filter(({ forMs }) => forMs <= nowMs + scheduleLimits.clockAheadMs);
   return past.reduce((latest, work) => (isEarlierWork(latest, work) ? work : latest), { forMs: wallMs(0), id: '' });
@@ -633,7 +635,11 @@ function* readPlannedSteps(state: PlanSources['state']): TimeSliced<ReadonlyMap<
   const owners = new Map<string, string>();
   for (const rerun of state.list('reruns').filter(isRerunActive)) {
     const owner = `${rerun.kind} ${rerun.id}`;
-    const steps = state.list('rerunSteps', stepsPrefix(rerun));
+    const steps: RerunStep[] = [];
+    for (const slice of scanInSlices(state, 'rerunSteps', stepsPrefix(rerun), rerunLimits.stepsPerCommand)) {
+      steps.push(...slice);
+      if (slice.length === rerunLimits.stepsPerCommand) yield;
+    }
     const runOf = ({ job, runStamp }: RunRef) => state.get('runs', keyOfRun(job, runStamp));
     const claimsJobs = rerun.kind === 'rerun' && !onlyClaimsItsSteps(rerun, steps, runOf);
     for (const { planned, state: step } of steps)

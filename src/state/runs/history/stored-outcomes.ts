@@ -92,6 +92,11 @@ export class StoredOutcomes {
     );
   }
 
+  /** Returns the requested runs whose repetition has succeeded. */
+  repeatedRuns(): ReadonlySet<Stamp> {
+    return new Set(this.#ranges.flatMap(({ kind, runStamp }) => (kind === 'repeated' ? (runStamp ?? []) : [])));
+  }
+
   /** Whether a run for this time has ended, even if the time was skipped at first. */
   hasRunFor(atMs: WallMs): boolean {
     const isOfRun = (kind: OutcomeRange['kind']): boolean =>
