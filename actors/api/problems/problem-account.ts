@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type AttemptId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
+import { type AttemptId, type JobName, jobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import { explainError, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
@@ -33,7 +33,7 @@ import { notifiedJson } from '../notifications/notified-recipients.ts';
 import { storedEnd } from '../outputs/open-outputs.ts';
 import { endsOfList, JobTally, notDoneJson } from '../reruns/not-done.ts';
 import type { DateSources } from '../reruns/repeated-params.ts';
-import { WorkUnderWay } from '../reruns/under-way.ts';
+import { indexActiveReruns, WorkUnderWay } from '../reruns/under-way.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -46,6 +46,7 @@ import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from '
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import {
   acknowledgementJson,
+  actionsOfProblem,
   causeJson,
   isRunning,
   jobProblemJson,
@@ -239,7 +240,7 @@ function* readNodeErrors(sources: VerdictSources, caller: Caller | null, jobs: r
 function* readAccount(
   sources: DateSources & JobSources & VerdictSources,
   problem: Problem,
-  situation: Situation & { readonly caller: Caller | null },
+  situation: Situation,
   known: readonly OwnedJob[] | undefined,
 ): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
@@ -292,6 +293,8 @@ function* readAccount(
   const head = headJson({ problem: seenBy(problem, prefix), jobs }, times);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, situation.caller, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
+  const undoneJobs = new Set(work.map(({ job }) => job));
+  yield* indexActiveReruns(state);
   const underWay = new WorkUnderWay(state);
   return {
     ...head,
@@ -301,11 +304,12 @@ function* readAccount(
     acknowledged: acknowledgementJson(acknowledged),
     cause,
     solution: solve(situation, { cause: cause ?? undefined, affected: open, work, blockedRuns: 0 }),
+    offered_actions: actionsOfProblem(situation.caller, { problem, jobs: open }, acknowledged),
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
     not_repeated: { ...counts, runs: notDone.map((run) => notDoneJson(sources, situation.caller, run, underWay)) },
     log: latestLog(state, open) ?? latestLog(state, jobs),
     node_errors: nodeErrors.length === 0 ? undefined : nodeErrors,
-    jobs: shown,
+    jobs: shown.map((one) => ({ ...one, is_done: !undoneJobs.has(jobOfInstance(jobName(one.problem.job))) })),
     blocked: cause?.blocked ?? [],
     notified: notifiedJson(state, {
       problem: problem.id,

@@ -79,6 +79,11 @@ const problem = objectOf({
 
 export type ShownProblem = ValueOf<typeof problem>;
 
+const problemActions = {
+  ...listOf(oneOf(['acknowledge', 'unacknowledge'])),
+  description: 'What the caller can do with the problem.',
+};
+
 export const acknowledgedSchema = nullable(
   objectOf({
     who: text,
@@ -144,6 +149,7 @@ const cause = objectOf({
   next: optional({ ...time, description: "The next due time of jobs that can't run." }),
   blocked,
   acknowledged: acknowledgedSchema,
+  actions: problemActions,
 });
 
 export const problemsSchema = named(
@@ -259,6 +265,7 @@ export const accountSchema = named(
     acknowledged: acknowledgedSchema,
     cause: { ...nullable(cause), description: 'The jobs that are still affected. Null if there are none.' },
     solution: solutionSchema,
+    offered_actions: problemActions,
     runs: {
       ...objectOf({ failed: count, missed: count, late: count }),
       description: 'Number of runs that belong to the problem. `failed` includes those that were lost or interrupted.',
@@ -282,6 +289,7 @@ export const accountSchema = named(
         objectOf({
           problem,
           owner: text,
+          is_done: { ...flag, description: 'Whether none of its runs in this problem is left to repeat.' },
           failed_execution: optional({ ...text, description: 'The last attempt that failed or was lost.' }),
           end: {
             ...nullable(objectOf({ how: oneOf(['succeeded', 'cleared', 'disabled', 'deleted']), at: time })),

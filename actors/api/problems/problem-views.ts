@@ -1,9 +1,10 @@
 import { type JobName, nodeName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
-import { kindOf } from '../../../src/state/problems/causes.ts';
+import { jobOfCause, kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { openSince, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type {
@@ -22,6 +23,7 @@ import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { Run } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../access/authentication.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { isRemovedNode } from '../nodes/member-views.ts';
 import type { Activity } from '../runs/activity.ts';
@@ -41,6 +43,7 @@ export interface Situation {
   readonly times: LocalTimes;
   readonly activity: Activity;
   readonly cluster: ClusterView;
+  readonly caller: Caller | null;
 }
 
 /** Whether a job is running, or will be started by a rerun. A run that can't start isn't running. */
@@ -240,12 +243,13 @@ export function causeJson(
   const startedLate = isOutage && stateOf(lead) !== 'late' ? jobs.filter((one) => stateOf(one) === 'late').length : 0;
   return {
     id: problem.id,
+    actions: actionsOfProblem(situation.caller, { problem, jobs }, acknowledged),
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
     state: stateOf(lead),
     title: titleOfRemoval(situation.cluster, problem) ?? titleOfProblem(seenWith(problem, jobs), times),
-    since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),
+    since: timeOf(isUnstored(problem) ? firstMs : openSince(problem)),
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),
     acknowledged: acknowledgementJson(acknowledged),
@@ -266,4 +270,23 @@ export function causeJson(
         run: stop && state.run(stop) ? String(stop.runStamp) : undefined,
       })),
   };
+}
+
+/** An outage that still lasts can't be stored. */
+const isUnstored = ({ cause }: ProblemWithJobs['problem']): boolean => ['no_leader', 'no_space'].includes(cause.code);
+
+/** Only an operator of all its jobs can acknowledge a problem. */
+export function actionsOfProblem(
+  caller: Caller | null,
+  { problem, jobs }: ProblemWithJobs,
+  acknowledged: Acknowledgement | undefined,
+): readonly ('acknowledge' | 'unacknowledge')[] {
+  if (problem.resolvedMs !== null || isUnstored(problem)) return [];
+  const isOperatorOf = (job: string): boolean => hasRoleFor(caller, 'operator', job);
+  const mayAcknowledge =
+    jobs.length === 0
+      ? isOperatorOf(jobOfCause(problem.cause) ?? '')
+      : isOperatorOf('') || jobs.every(({ job }) => isOperatorOf(job));
+  if (!mayAcknowledge) return [];
+  return [acknowledged === undefined ? 'acknowledge' : 'unacknowledge'];
 }

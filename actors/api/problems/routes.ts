@@ -76,6 +76,7 @@ const listProblems = route('GET /v1/problems', {
                 prefix: view.prefix,
                 times,
                 activity,
+                caller,
                 nowMs: nowMs(),
               }),
               active: activity.counts,

@@ -5,10 +5,10 @@ import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
-import { actionsOfJob, isRepeatable, offered } from '../access/actions.ts';
+import { actionsOfJob, offered } from '../access/actions.ts';
 import { type Caller, mayUse } from '../access/authentication.ts';
 import { liveTagsOf } from '../nodes/member-views.ts';
-import { WorkUnderWay } from '../reruns/under-way.ts';
+import { RerunOffers } from '../reruns/rerun-offers.ts';
 import { timeOf } from '../server/answers.ts';
 import { countRuns, type UndoneJob } from './attention/undone-job.ts';
 import { problemListLimits } from './limits.ts';
@@ -18,7 +18,6 @@ import { isRunning, jobProblemJson, type Situation } from './problem-views.ts';
 
 type Solution = ValueOf<typeof solutionSchema>;
 type Action = Solution['actions'][number];
-type CallerSituation = Situation & { readonly caller: Caller | null };
 
 interface Trouble {
   /** Undefined if no job has the problem any more. */
@@ -29,7 +28,7 @@ interface Trouble {
   readonly blockedRuns: number;
 }
 
-export function solve(situation: CallerSituation, trouble: Trouble): Solution {
+export function solve(situation: Situation, trouble: Trouble): Solution {
   const { cause, work } = trouble;
   if (cause === undefined) return rerunOfWork(situation, trouble) ?? { actions: [] };
   const remedy = findRemedy(situation, cause);
@@ -64,14 +63,14 @@ function lacksNode({ state, cluster }: Situation, cause: ShownCause): boolean {
   return job !== undefined && noNodeReason(job, liveTagsOf(cluster.regionMembers())) !== null;
 }
 
-function mayTake(situation: CallerSituation, job: JobName, remedy: Action): boolean {
+function mayTake(situation: Situation, job: JobName, remedy: Action): boolean {
   if (remedy === 'stop') return isOffered(situation, job, 'stop');
   if (remedy === 'edit_schedule') return isOffered(situation, job, 'edit');
   return remedy !== 'view_crontabs' || mayUse(situation.caller, 'admin');
 }
 
 /** The role is checked first, because reading the jobs of a large problem takes longer. */
-function isOffered({ state, caller }: CallerSituation, name: JobName, action: 'stop' | 'edit' | 'rerun'): boolean {
+function isOffered({ state, caller }: Situation, name: JobName, action: 'stop' | 'edit' | 'rerun'): boolean {
   const job = hasRole(caller, name, action) ? state.job(name) : undefined;
   return job !== undefined && actionsOfJob(caller, job).includes(action);
 }
@@ -79,19 +78,9 @@ function isOffered({ state, caller }: CallerSituation, name: JobName, action: 's
 const hasRole = (caller: Caller | null, job: JobName, action: 'stop' | 'edit' | 'rerun' | 'dismiss'): boolean =>
   offered(caller, job, { stop: true, edit: true, rerun: true, dismiss: true }).includes(action);
 
-function mayRerunAny(
-  { state, caller }: Pick<CallerSituation, 'state' | 'caller'>,
-  work: readonly UndoneJob[],
-): boolean {
-  const underWay = new WorkUnderWay(state);
-  return work.some(({ job: name, repeatable, oldest }) => {
-    if (!hasRole(caller, name, 'rerun')) return false;
-    if (repeatable === 0 && oldest.state !== 'blocked') return false;
-    const job = state.job(oldest.job);
-    if (job === undefined || (job.name === name && underWay.hasAllOf(job))) return false;
-    // A run that is only blocked is repaired by repeating its parents.
-    return repeatable > 0 || isRepeatable(job, oldest);
-  });
+function mayRerunAny({ state, caller }: Pick<Situation, 'state' | 'caller'>, work: readonly UndoneJob[]): boolean {
+  const offers = new RerunOffers(state, caller);
+  return work.some((one) => offers.mayRerun(one));
 }
 
 /** Returns what the caller can do with at least one of these runs. */
@@ -107,17 +96,19 @@ const countIfAllStart = (work: readonly UndoneJob[]): number | undefined =>
   work.every(({ runs, repeatable }) => repeatable === runs) ? countRuns(work) : undefined;
 
 /** Null if the caller can repeat none of the runs. */
-function rerunOfWork(situation: CallerSituation, { work, blockedRuns }: Trouble): Solution | null {
+function rerunOfWork(situation: Situation, { work, blockedRuns }: Trouble): Solution | null {
   const [first] = work;
   if (first === undefined || !mayRerunAny(situation, work)) return null;
   const rerun = { actions: ['rerun'], job_count: work.length, run_count: countIfAllStart(work) } as const;
   if (countRuns(work) + blockedRuns > 1) return rerun;
+  // While its job is running, a rerun leaves out a run that it names, but not one that it selects.
+  if (new RerunOffers(situation.state, situation.caller).forOne(first.oldest) === undefined) return rerun;
   const { job, atMs, purpose, follows } = first.oldest;
   const key = follows === undefined ? purpose.key : undefined;
   return { ...rerun, runs: [{ job, scheduled_at: timeOf(atMs), id: purpose.id, key }] };
 }
 
-function rerunOfProblem(situation: CallerSituation, cause: ShownCause, trouble: Trouble): Solution {
+function rerunOfProblem(situation: Situation, cause: ShownCause, trouble: Trouble): Solution {
   const { work, blockedRuns } = trouble;
   if (cause.running === cause.job_count) return { actions: ['wait'] };
   if (work.length === 0 && isAboutRun(cause.latest)) return { actions: ['why'] };
@@ -139,7 +130,7 @@ const isAboutRun = ({ scheduled_at: dueAt, execution }: ShownProblem): boolean =
  * If no run is listed, as after an import from Dkron, the jobs get new runs. If there are too many for one rerun, the first
  * jobs repeat their latest runs.
  */
-function rerunOfLatest(situation: CallerSituation, { affected, work }: Trouble): Solution {
+function rerunOfLatest(situation: Situation, { affected, work }: Trouble): Solution {
   const runs = [];
   for (const one of affected) {
     if (runs.length === problemListLimits.listedProblemJobs) break;

@@ -95,11 +95,16 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
                 description:
                   'Set with `unknown` if the job may have succeeded for this time, but the result is no longer stored.',
               }),
+              needs_run: { ...flag, description: 'False if its work is done, may be done, or is under way.' },
               starts_at: optional({ ...time, description: "If its run waits for the job's `hours`: when it starts." }),
               next_attempt: optional(nextAttempt),
               repeated_by: optional(repeatedBy),
             }),
           ),
+          max_at_once: optional({
+            ...count,
+            description: 'The highest `at_once` that a backfill of this job can have.',
+          }),
           ends_at: stretchedEnd,
           opens_at: optional({
             ...time,
@@ -136,6 +141,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     const opensAt = openingTimeOf(services.rules, job, services.nowMs());
     return {
       due_times: dueTimesJson(services, job, range),
+      max_at_once: isExclusive(job) ? 1 : limits.maxConcurrentBackfillRuns,
       opens_at: opensAt,
       ends_at: estimateStretchedEnd(services, job, query.cycles ?? 0),
       under_way: backfill && {
@@ -152,6 +158,9 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
   },
 });
 
+const needsRun = (result: State | 'uncertain'): boolean =>
+  result !== 'succeeded' && result !== 'running' && result !== 'uncertain';
+
 function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
   const dueTimes = dueTimesOf(services, job, range);
   const results = statesOf(services, job, dueTimes);
@@ -165,6 +174,7 @@ function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
       time: formatInstant(instant, offsetSeconds),
       state: result === 'uncertain' ? ('unknown' as const) : result,
       may_have_succeeded: result === 'uncertain' || undefined,
+      needs_run: needsRun(result),
       starts_at: work && awaitsItsTime(work, services.nowMs()) ? timeOf(work.dueAtMs) : undefined,
       next_attempt: work && shownAttempt(services, work),
       repeated_by: repetitionOf(dueMs, null),
@@ -316,7 +326,7 @@ export function lacksRunFor(services: Reads, job: JobRecord, dueMs: WallMs): boo
   if (findWrongTime(services, job, [dueMs]) !== undefined) return false;
   if (findRunAfterPause(state, state.list('schedulePauses'), job.name)?.dueMs === dueMs) return false;
   const result = statesOf(services, job, [{ instant: instantOfMs(dueMs), offsetSeconds: 0 }]).get(dueMs);
-  return result !== 'succeeded' && result !== 'running' && result !== 'uncertain';
+  return needsRun(result ?? 'unknown');
 }
 
 /** A due time, which can have separate parameters. */

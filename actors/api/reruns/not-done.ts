@@ -42,6 +42,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { actionsOfListed, isRepeatable, runActions } from '../access/actions.ts';
 import type { Caller } from '../access/authentication.ts';
 import { local } from '../access/authentication.ts';
+import { findUndoneDueRun } from '../jobs/health-json.ts';
 import { withUndoneInstances } from '../jobs/nodes/undone-instances.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
@@ -52,7 +53,8 @@ import type { Services } from '../server/services.ts';
 import { BlockedRows } from './blocked-rows.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
-import { WorkUnderWay } from './under-way.ts';
+import { ListOffers, RerunOffers, rerunOfferSchema } from './rerun-offers.ts';
+import { indexActiveReruns, WorkUnderWay } from './under-way.ts';
 
 /** Which of the runs that weren't repeated a client wants. `prefixes`: those of the jobs that it may see. */
 interface Selection {
@@ -306,10 +308,7 @@ export function notDoneJson(
     reason: run.reason && explainSkip(run.reason).text,
     is_heartbeat: job?.heartbeat ? true : undefined,
     is_earlier: job && isSetApart(sources.state, job, run) ? true : undefined,
-    actions:
-      job === undefined
-        ? []
-        : actionsOfListed(caller, job, run).filter((action) => action !== 'rerun' || !underWay.has(job, run)),
+    actions: job === undefined ? [] : actionsOfListed(caller, job, run, underWay),
   };
 }
 
@@ -320,6 +319,11 @@ export function foldedRowJson({ state, rules }: DateSources, run: NotDoneRun, bl
   return { owner: job?.owner, blocks, step };
 }
 
+function findDueRun(state: StateReads, name: string): NotDoneRun | undefined {
+  const job = isJobOrInstanceName(name) ? state.job(jobName(name)) : undefined;
+  return job && findUndoneDueRun(state, job.name, job);
+}
+
 const listNotDone = route('GET /v1/not-repeated-runs', {
   id: 'getNotRepeatedRuns',
   summary: 'List the runs whose work is not done, because they failed, were missed or were blocked.',
@@ -327,6 +331,9 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
   query: {
     job: { ...text, description: 'Only runs of this job.' },
     owner: { ...text, description: 'Only runs of jobs of this owner.' },
+    prefix: { ...text, description: 'Only runs of jobs whose names begin with this text.' },
+    tags: { ...stringMap, description: 'Only runs of jobs with these tags.' },
+    metadata: { ...stringMap, description: 'Only runs of jobs with this metadata.' },
     problem: { ...text, description: 'Only runs of the problem with this ID.' },
     earlier: earlierFlag,
     by_job: {
@@ -345,6 +352,11 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
         jobs: { ...count, description: 'Number of their jobs.' },
         folded_jobs: optional({ ...count, description: 'Only with `fold`: how many of these jobs are omitted.' }),
         repeatable: { ...count, description: 'Number of listed runs that a rerun starts itself.' },
+        rerun: optional({
+          ...rerunOfferSchema,
+          description: 'How the caller can repeat them. Omitted if no run would start.',
+        }),
+        actions: { ...listOf(oneOf(['dismiss'])), description: 'What else the caller can do with them.' },
         earlier: { ...count, description: 'Number of runs with `is_earlier`, regardless of the parameter `earlier`.' },
         earlier_with_input: {
           ...count,
@@ -365,11 +377,14 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
   },
   errors: ['query_invalid', 'problem_not_found'],
   handle(
-    { query: { job, owner = '', problem, earlier, by_job: isByJob, fold, limit }, caller },
+    {
+      query: { job, owner = '', prefix = '', tags = {}, metadata = {}, problem, earlier, by_job: isByJob, fold, limit },
+      caller,
+    },
     services: Pick<Services, 'state' | 'rules' | 'after'>,
   ) {
     const { state, after } = services;
-    const selector = { ...everyJob, owner, names: job === undefined ? [] : [jobName(job)] };
+    const selector = { jobs: prefix, owner, tags, metadata, names: job === undefined ? [] : [jobName(job)] };
     const unread = new UnreadPlans((totals) => endsOfList(state, totals, isByJob ? 1 : Math.max(1, limit)));
     const selected = selectNotDone(state, {
       prefixes: prefixesFor(caller ?? local, 'viewer'),
@@ -380,6 +395,9 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
     });
     // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
     function* read() {
+      yield* indexActiveReruns(state);
+      const offers = new RerunOffers(state, caller);
+      const ofList = new ListOffers(offers);
       let latest: NotDoneRun[] = [];
       const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };
       const runsOfJob = new Map<JobName, number>();
@@ -403,6 +421,7 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
       }: JobTally): void => {
         if (job !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);
         if (oldestSelected === undefined) return;
+        ofList.add({ job: oldest.job, repeatable, oldest: oldestSelected }, selected);
         counts.repeatable += repeatable;
         counts.total += selected;
         counts.jobs += 1;
@@ -433,15 +452,20 @@ const listNotDone = route('GET /v1/not-repeated-runs', {
       }
       if (tally !== undefined) addJob(tally);
       const folded = blockedRows && (yield* blockedRows.fold(state, runsOfJob, (run) => list([run])));
-      const underWay = new WorkUnderWay(state);
-      const runs = yield* mapInSlices(cut(), RUNS_PER_SLICE, (run) => ({
-        ...notDoneJson(services, caller, run, underWay),
+      const rows = cut();
+      const runs = yield* mapInSlices(rows, RUNS_PER_SLICE, (run) => ({
+        ...notDoneJson(services, caller, run, offers.underWay),
         job_runs: runsOfJob.get(run.job),
         ...(blockedRows && foldedRowJson(services, run, blockedRows.blockedBy(run.job))),
       }));
+      const isCurrentOnly = earlier === false;
+      // After a manual success, the latest due time of a job counts as earlier work, but it still needs its repair.
+      const dueRun = isCurrentOnly && job !== undefined ? findDueRun(state, job) : undefined;
       return {
         runs,
         ...counts,
+        rerun: ofList.rerun(rows, isCurrentOnly && counts.earlier > 0) ?? offers.forOne(dueRun),
+        actions: ofList.actions,
         folded_jobs: folded,
         manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs),
       };

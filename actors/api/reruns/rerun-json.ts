@@ -147,6 +147,10 @@ export const planSchema = objectOf({
     description: 'Planned runs that are repeated after the steps, and are only counted here.',
   }),
   left_out: leftOutRuns,
+  needs_review: {
+    ...flag,
+    description: 'False if exactly one run starts at once, and has no key, parameters, notes or later steps.',
+  },
   jobs: {
     ...listOf(
       objectOf({
@@ -311,7 +315,7 @@ export const planJson = (
   request: RerunRequest,
   { id, steps, leftOut, triggered, listedOf, notes, further }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
-): Omit<ValueOf<typeof planSchema>, 'jobs' | 'following_runs' | 'hidden_runs'> => ({
+): Omit<ValueOf<typeof planSchema>, 'jobs' | 'following_runs' | 'hidden_runs' | 'needs_review'> => ({
   id,
   ...requestFields(request),
   steps: steps.map((step, at) =>

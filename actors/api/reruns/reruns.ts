@@ -172,7 +172,8 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
         ...notesOnOutdatedSteps(state, plan),
         ...fresh.flatMap((job) => notesOnNewRun(services, caller, job).map((message) => ({ job, message }))),
       ];
-      return { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
+      const whole = { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
+      return { ...whole, needs_review: needsReview(whole, fresh.length) };
     }
     return planned(
       services,
@@ -185,6 +186,14 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     );
   },
 });
+
+/** Whether a person should see the plan before it starts. */
+function needsReview(plan: Omit<ValueOf<typeof planSchema>, 'needs_review'>, newRuns: number): boolean {
+  const { steps, notes, jobs } = plan;
+  if (steps.length + newRuns !== 1 || notes.length > 0 || plan.hidden_runs > 0) return true;
+  if (steps.some(({ key, params }) => key !== undefined || Object.keys(params).length > 0)) return true;
+  return jobs.some(({ follows, opens_at: opensAt }) => follows || opensAt !== undefined);
+}
 
 const startRerun = route('POST /v1/reruns', {
   id: 'startRerun',

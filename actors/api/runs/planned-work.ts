@@ -7,7 +7,7 @@ import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasBegun, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
 import { openRepetitionOf, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { isCancellable, isRepeatable, offered, planActions } from '../access/actions.ts';
+import { isCancellable, offered, planActions } from '../access/actions.ts';
 import { notDoneJson, notDoneSchema } from '../reruns/not-done.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -41,6 +41,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const planned =
       (isRunKey(path.run) ? findPlan(state, job.name, path.run) : undefined) ?? refuse('planned_run_not_found');
     const listed = findNotDone(state, job, workOfPlan(planned));
+    const notDone = listed && notDoneJson(services, caller, listed);
     const ref = { job: job.name, runStamp: withLatestTry(services, planned).runStamp };
     const stored = state.run(ref);
     const last = stored?.allAttempts.at(-1);
@@ -57,10 +58,10 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
       execution: last && attemptIdOf(last.stamp, last.node),
       repeating,
       waits: isHeld ? heldPlanReason : waiting && waitReasonOf(state, waiting, nowMs()),
-      not_repeated: listed && notDoneJson(services, caller, listed),
+      not_repeated: notDone,
       actions: offered(caller, job.name, {
         retry: phase === 'retrying',
-        rerun: listed !== undefined && !repeating && isRepeatable(job, listed),
+        rerun: !repeating && notDone?.actions.includes('rerun') === true,
         dismiss: listed !== undefined && !repeating,
         cancel: isCancellable(phase),
         stop: stored !== undefined && waits,

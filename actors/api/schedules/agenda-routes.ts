@@ -129,7 +129,7 @@ function* entriesJson(
   const described = withDetails(entries);
   let read = 0;
   for (const entry of entries) {
-    const { atMs, state, reason, count, items } = entry;
+    const { atMs, state, reason, count, failures, items } = entry;
     const jobs: ShownJob[] = [];
     for (const item of described.has(entry) ? items : []) {
       const job = jobOf(item.job);
@@ -137,7 +137,7 @@ function* entriesJson(
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
-    shown.push({ at: timeOf(atMs), state, count, ...(reason && reasonJson(reason)), jobs });
+    shown.push({ at: timeOf(atMs), state, count, ...failures, ...(reason && reasonJson(reason)), jobs });
   }
   return shown;
 }
@@ -178,6 +178,7 @@ function itemJson(
     planKey,
     isAfterPause,
     ignoresPauses,
+    result,
   }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
 ): ShownJob {
@@ -208,6 +209,7 @@ function itemJson(
     after: after === null ? undefined : { jobs: after.jobs, when: after.when, on: after.on },
     tags: tags ?? {},
     key: planKey,
+    result,
     started_by: request?.starter,
     scheduled_at: request && timeOf(request.dueMs),
     ...past,

@@ -38,6 +38,10 @@ const job = objectOf({
   started_by: startedBy,
   scheduled_at: optional({ ...time, description: 'For a run that waits for its hours: the time whose work it does.' }),
   key: plannedKey,
+  result: optional({
+    ...oneOf(['succeeded', 'failed', 'partially_failed', 'lost']),
+    description: 'Only in an entry with the state `mixed`.',
+  }),
   duration_ms: optional(count),
   next_attempt: optional(nextAttempt),
   repeated_by: optional(repeatedBy),
@@ -70,8 +74,17 @@ export const agendaSchema = objectOf({
   entries: listOf(
     objectOf({
       at: { ...time, description: 'The minute.' },
-      state: oneOf(agendaStates),
+      state: {
+        ...oneOf(agendaStates),
+        description:
+          '`mixed`: runs of one job for the same time, such as planned ones, of which only some have failed.',
+      },
       count: { ...count, description: 'Number of runs. A frequent job counts once in a minute.' },
+      failed: optional({ ...count, description: 'With `mixed`: how many have failed. They are listed first.' }),
+      repaired: optional({
+        ...count,
+        description: 'With `mixed`: how many of the failed runs have succeeded in a rerun.',
+      }),
       reason: optional({ ...text, description: 'Why the runs were skipped or missed.' }),
       ...perhapsExplained,
       pause: optional({

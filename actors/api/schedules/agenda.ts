@@ -19,6 +19,7 @@ import type { PlannedRecord } from '../../../src/state/runs/planned/planned-reco
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
 import { isRepetition, starterOf } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
@@ -43,7 +44,7 @@ export interface AgendaQuery extends Omit<AgendaFilter, 'endedSince'> {
   readonly jobsPerEntry: number;
 }
 
-export const agendaStates = [...runStates, 'upcoming'] as const satisfies readonly WhyOutcome[];
+export const agendaStates = [...runStates, 'upcoming', 'mixed'] as const satisfies readonly (WhyOutcome | 'mixed')[];
 export type AgendaState = (typeof agendaStates)[number];
 
 interface AgendaItem {
@@ -64,18 +65,25 @@ interface AgendaItem {
   readonly planKey?: string;
   /** Whether the run starts because a pause ends. */
   readonly isAfterPause?: true | undefined;
+  /** The result of a run in a `mixed` entry. */
+  readonly result?: PlainResult;
   /** See `ExpectedStart`. */
   readonly ignoresPauses?: boolean | undefined;
 }
 
-/** All runs that are due in the same minute and have the same state and reason. */
+/**
+ * All runs that are due in the same minute and have the same state and reason. If a job has several runs for exactly the
+ * same time, as with planned runs, and only some have failed, they stay together in an entry with the state `mixed`.
+ */
 export interface AgendaEntry {
   readonly atMs: WallMs;
   readonly state: AgendaState;
   /** The stored reason why the runs were skipped or missed. Undefined for runs with any other state. */
   readonly reason: Reason | undefined;
   readonly count: number;
-  /** The first `AgendaQuery.jobsPerEntry` runs, sorted by job name. */
+  /** Only for `mixed`: how many of the runs have failed, and how many of these have succeeded in a rerun. */
+  readonly failures?: { readonly failed: number; readonly repaired: number };
+  /** The first `AgendaQuery.jobsPerEntry` runs, sorted by job name. In a `mixed` entry, failures come first. */
   readonly items: readonly AgendaItem[];
 }
 
@@ -86,6 +94,15 @@ export interface Agenda {
   readonly hidden: number;
 }
 
+type PlainResult = 'succeeded' | 'failed' | 'partially_failed' | 'lost';
+
+/** One of several runs that a job has had for the same time. */
+interface SharedRun {
+  readonly item: PastItem;
+  readonly result: PlainResult;
+  readonly isRepaired: boolean;
+}
+
 /** Runs share an entry if it shows the same reason for them. */
 const keyOf = (reason: Reason | undefined): string => (reason === undefined ? '' : describeReason(reason));
 
@@ -93,6 +110,7 @@ const keyOf = (reason: Reason | undefined): string => (reason === undefined ? ''
 class Entries {
   readonly #itemsPerEntry: number;
   readonly #entries = new Map<string, AgendaEntry & { count: number; readonly items: AgendaItem[] }>();
+  readonly #mixed: AgendaEntry[] = [];
 
   constructor(itemsPerEntry: number) {
     this.#itemsPerEntry = itemsPerEntry;
@@ -111,6 +129,25 @@ class Entries {
     }
   }
 
+  /** `itemOf` is only called for the runs that are listed. */
+  addMixed(atMs: WallMs, runs: readonly SharedRun[], itemOf: (run: SharedRun) => AgendaItem): void {
+    const failed = runs.filter(({ result }) => result !== 'succeeded');
+    const repaired = failed.filter(({ isRepaired }) => isRepaired);
+    const inOrder = [
+      ...failed.filter(({ isRepaired }) => !isRepaired),
+      ...repaired,
+      ...runs.filter(({ result }) => result === 'succeeded'),
+    ];
+    this.#mixed.push({
+      atMs: startOfMinute(atMs),
+      state: 'mixed',
+      reason: undefined,
+      count: runs.length,
+      failures: { failed: failed.length, repaired: repaired.length },
+      items: inOrder.slice(0, this.#itemsPerEntry).map(itemOf),
+    });
+  }
+
   /** Counts runs without listing them. */
   count(state: AgendaState, reason: Reason | undefined, atMs: WallMs, runs: number): void {
     this.#entryOf(state, reason, atMs).count += runs;
@@ -126,7 +163,7 @@ class Entries {
 
   sorted(): readonly AgendaEntry[] {
     const order = (entry: AgendaEntry): number => agendaStates.indexOf(entry.state);
-    return [...this.#entries.values()].sort((a, b) => a.atMs - b.atMs || order(a) - order(b));
+    return [...this.#entries.values(), ...this.#mixed].sort((a, b) => a.atMs - b.atMs || order(a) - order(b));
   }
 }
 
@@ -375,6 +412,10 @@ function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Fo
   const { state, rules } = sources;
   const { fromMs, toMs } = query;
   const stored = state.runs(job.name, runLimits.attemptsPerJob).filter(({ allAttempts }) => allAttempts.length > 0);
+  const withRepetition = (item: PastItem) => ({
+    ...item,
+    repetition: findRepetition(stored, item.atMs, item.run?.runStamp ?? item.runStamp ?? null),
+  });
   /** The entries in which a due time of a frequent job was already counted. */
   const added = new Set<string>();
   const add: AddPast = (kind, reason, { runs = 1, ...item }) => {
@@ -382,28 +423,80 @@ function addRunsOf(sources: Sources, query: AgendaQuery, job: PastJob, found: Fo
     const countsOnce = job.isFrequent && item.runStamp === undefined;
     if (countsOnce && added.has(key)) return;
     if (countsOnce) added.add(key);
-    const repetition = findRepetition(stored, item.atMs, item.run?.runStamp ?? item.runStamp ?? null);
-    found.entries.add(kind, reason, [job.name], { ...item, repetition });
+    found.entries.add(kind, reason, [job.name], withRepetition(item));
     if (!countsOnce) found.entries.count(kind, reason, item.atMs, runs - 1);
   };
   const open = addOpenRuns(sources, query, { job, stored }, found, add);
   const byStamp = new Map(stored.map((run) => [run.runStamp, run]));
   const scheduled = new Map(stored.filter(({ cause }) => cause === 'schedule').map((run) => [run.scheduledAtMs, run]));
-  for (const range of new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, toMs)) {
+  const outcomes = new StoredOutcomes(state, job.name, rules, fromMs);
+  const ranges = outcomes.between(fromMs, toMs);
+  const mixed = new MixedTimes(outcomes, ranges);
+  for (const range of ranges) {
     const { kind, reason, runStamp } = range;
     // If the job didn't run when it was due, all runs for this due time have repeated it.
     const isUnrun = kind === 'skipped' || kind === 'missed';
     for (const atMs of minutesOfRange(range, fromMs, toMs)) {
       const run = runStamp === undefined ? scheduled.get(atMs) : byStamp.get(runStamp);
       if ((run?.cause === 'schedule' && open.has(atMs)) || !isSelectedRun(query, job, run)) continue;
-      add(kind, reason, {
+      const item = {
         atMs,
         run: isUnrun ? null : (run?.allAttempts.at(-1) ?? null),
         runStamp,
         runs: runsInMinute(range, atMs),
-      });
+      };
+      if (!mixed.take(range, item)) add(kind, reason, item);
     }
   }
+  mixed.addTo(found.entries, (item) => ({ ...withRepetition(item), job: job.name }));
+}
+
+/** Collects the runs of one job for the times at which some have failed, and others have succeeded. */
+class MixedTimes {
+  readonly #runsAt: ReadonlyMap<WallMs, SharedRun[]>;
+  readonly #repaired: ReadonlySet<Stamp | undefined>;
+
+  constructor(outcomes: StoredOutcomes, ranges: readonly DueRange[]) {
+    this.#runsAt = new Map(findMixedTimes(ranges).map((atMs) => [atMs, []]));
+    this.#repaired = this.#runsAt.size === 0 ? new Set() : outcomes.repeatedRuns();
+  }
+
+  /** Returns false if the run belongs in an ordinary entry. */
+  take(range: DueRange, item: PastItem): boolean {
+    const runs = this.#runsAt.get(item.atMs);
+    if (runs === undefined || item.runs !== 1 || !isPlainResult(range)) return false;
+    runs.push({ item, result: range.kind, isRepaired: this.#repaired.has(item.runStamp) });
+    return true;
+  }
+
+  addTo(entries: Entries, complete: (item: PastItem) => AgendaItem): void {
+    for (const [atMs, runs] of this.#runsAt) {
+      const successes = runs.filter(({ result }) => result === 'succeeded').length;
+      if (successes > 0 && successes < runs.length) {
+        entries.addMixed(atMs, runs, ({ item, result }) => ({ ...complete(item), result }));
+        continue;
+      }
+      // The filter of a node has left only successes, or only failures.
+      for (const { item, result } of runs) {
+        const shown = complete(item);
+        entries.add(result, undefined, [shown.job], shown);
+      }
+    }
+  }
+}
+
+/** Whether the runs have succeeded or failed, and need no reason beside their result. */
+const isPlainResult = (range: DueRange): range is DueRange & { readonly kind: PlainResult } =>
+  range.reason === undefined && (range.kind === 'succeeded' || isFailedResult(range.kind));
+
+/** Returns the times for which a requested run has failed, and another run of the job has succeeded. */
+function findMixedTimes(ranges: readonly DueRange[]): readonly WallMs[] {
+  const failed = ranges.filter(({ kind, runStamp }) => isFailedResult(kind) && runStamp !== undefined);
+  if (failed.length === 0) return [];
+  const succeeded = new Set(
+    ranges.filter(({ kind }) => kind === 'succeeded').flatMap(({ firstMs, lastMs }) => [firstMs, lastMs]),
+  );
+  return failed.map(({ firstMs }) => firstMs).filter((atMs) => succeeded.has(atMs));
 }
 
 /** Counts the times of a range from `atMs` until the end of that minute. */

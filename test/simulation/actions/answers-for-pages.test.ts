@@ -6,7 +6,11 @@ interface Agenda {
   readonly entries: readonly {
     readonly state: string;
     readonly count: number;
-    readonly jobs: readonly { readonly key?: string; readonly started_by?: { readonly how: string } }[];
+    readonly jobs: readonly {
+      readonly key?: string;
+      readonly result?: string;
+      readonly started_by?: { readonly how: string };
+    }[];
   }[];
 }
 
@@ -23,18 +27,25 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     const at = timeText(MINUTE_MS);
     cluster.script = ({ key }) => ({ fails: ['k7', 'k21'].includes(key), output: `no mailbox for ${key}` });
     await cluster.apply({ name: 'remind', schedule: '@manually', ...onA1 });
-    const runs = Array.from({ length: 120 }, (_, number) => ({ key: `k${number}`, at }));
+    const runs = Array.from({ length: 500 }, (_, number) => ({ key: `k${number}`, at }));
     await cluster.ask('PUT', '/v1/jobs/remind/planned-runs?create', { runs });
-    await cluster.runTo(1.5 * MINUTE_MS);
+    await cluster.runTo(2 * MINUTE_MS);
 
-    const { entries } = await cluster.ask<Agenda>('GET', '/v1/agenda');
-    expect(entries.map(({ state, count }) => `${count} ${state}`).sort()).toEqual(['118 succeeded', '2 failed']);
-    const failed = entries.find(({ state }) => state === 'failed');
-    expect(failed?.jobs.map(({ key }) => key).sort()).toEqual(['k21', 'k7']);
+    const entries = async () => (await cluster.ask<Agenda>('GET', '/v1/agenda?jobs=3')).entries;
+    const before = await entries();
+    expect(before).toMatchObject([{ state: 'mixed', count: 500, failed: 2, repaired: 0 }]);
+    const failed = before[0]?.jobs.filter(({ result }) => result === 'failed');
+    expect(failed?.map(({ key }) => key).sort()).toEqual(['k21', 'k7']);
 
     cluster.script = () => ({});
     await cluster.ask('POST', '/v1/reruns', { runs: [{ job: 'remind', scheduled_at: at, id: 'plan k21' }] });
-    await cluster.runTo(2 * MINUTE_MS);
+    await cluster.runTo(2.5 * MINUTE_MS);
+    const jobs = [
+      { key: 'k7', result: 'failed' },
+      { key: 'k21', repeated_by: { state: 'succeeded' } },
+      { result: 'succeeded' },
+    ];
+    expect(await entries()).toMatchObject([{ state: 'mixed', count: 500, failed: 2, repaired: 1, jobs }]);
     const attention = await textAt(cluster, '/v1/attention');
     expect(attention).toContain('no mailbox for k7');
     expect(attention).not.toContain('no mailbox for k21');
@@ -236,7 +247,7 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     await cluster.runTo(80_000);
     const attempts = await cluster.ask<{ run: string }[]>('GET', '/v1/executions?job=third');
     expect(attempts).toHaveLength(3);
-    expect(await cluster.ask('GET', `/v1/runs/${attempts.at(-1)?.run}`)).toMatchObject({ actions: [] });
+    expect(await cluster.ask('GET', `/v1/runs/${attempts.at(-1)?.run}`)).toMatchObject({ actions: ['run_again'] });
   });
 
   it('never says that a queued run waits for a node while one is idle', async () => {

@@ -26,7 +26,7 @@ import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import { route } from '../../server/route.ts';
 import { downTogetherJson } from '../down-together.ts';
 import { causeSchema, solutionSchema } from '../problem-schemas.ts';
-import { causeJson, type Situation } from '../problem-views.ts';
+import { actionsOfProblem, causeJson, type Situation } from '../problem-views.ts';
 import type { ProblemServices } from '../routes.ts';
 import { actionsOfWork, solve } from '../solution.ts';
 import { type AttentionGroup, attentionGroups } from './groups.ts';
@@ -107,7 +107,7 @@ const listAttention = route('GET /v1/attention', {
         if (limit === 0) return answer({ ...totals, rows: [] });
         const listed = attentionGroups.flatMap((group) => rowsIn(attention, group).sort(newestFirst).slice(0, limit));
         readActivity(services, isCounted, (activity) => {
-          const situation = { state, prefix, times, activity, nowMs: nowMs(), cluster: services.cluster };
+          const situation = { state, prefix, times, activity, caller, nowMs: nowMs(), cluster: services.cluster };
           const shown = mapInSlices(listed, ROWS_PER_SLICE, (row) => rowJson(services, caller, row, situation));
           runInSlices(shown, after, (rows) => answer({ ...totals, rows }));
         });
@@ -141,7 +141,9 @@ function totalsJson(attention: Attention) {
 function problemJson({ problem, affected }: AttentionRow, situation: Situation) {
   if (problem === undefined) return undefined;
   const cause = causeJson({ problem: problem.problem, jobs: affected }, problem.acknowledged, situation);
-  return cause === null ? undefined : { ...cause, ...downTogetherJson(problem) };
+  // An acknowledgement also applies to the jobs of the problem that are in other rows.
+  const actions = actionsOfProblem(situation.caller, problem, problem.acknowledged);
+  return cause === null ? undefined : { ...cause, actions, ...downTogetherJson(problem) };
 }
 
 function errorOf(state: StateReads, { job, runStamp }: NotDoneRun): string | undefined {
@@ -169,7 +171,7 @@ function rowJson(
     group,
     job: jobOf(row),
     cause,
-    solution: solve({ ...situation, caller }, { cause, affected, work: own, blockedRuns }),
+    solution: solve(situation, { cause, affected, work: own, blockedRuns }),
     problem_jobs: problem?.jobs.length ?? 0,
     runs: countRuns(all),
     blocked_runs: blockedRuns,

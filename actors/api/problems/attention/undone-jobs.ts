@@ -5,6 +5,7 @@ import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
 import { UnreadPlans } from '../../../../src/state/runs/not-done/unread-plans.ts';
 import { awaitsListedWork } from '../../reruns/blocked-rows.ts';
 import { endsOfList, JobTally, selectNotDone, splitByAge } from '../../reruns/not-done.ts';
+import { indexActiveReruns } from '../../reruns/under-way.ts';
 import type { Clock } from '../../server/clock.ts';
 import { PacedReads } from '../../server/shared-reads.ts';
 import type { JobSources } from '../open-problems.ts';
@@ -35,6 +36,7 @@ export class UndoneJobs {
 
 function* readUndoneJobs(sources: JobSources): TimeSliced<UndoneByJob> {
   const { state } = sources;
+  yield* indexActiveReruns(state);
   const unread = new UnreadPlans((totals) => endsOfList(state, totals, 1));
   const everything = { prefixes: [''], selector: everyJob, problem: undefined, isLatestOnly: false };
   const jobs = new Map<JobName, UndoneJob>();
