@@ -56,6 +56,7 @@ const entrySchema = objectOf({
   rerun: optional(rerunSummary),
   undoable: optional({ ...flag, description: 'Whether the caller can undo `change` or `bulk_change`.' }),
   restorable: optional({ ...flag, description: 'Set if the caller can restore the definition after `change`.' }),
+  is_current: optional({ ...flag, description: 'Only with `job`: set if the job has the definition after `change`.' }),
   undone: optional({ ...flag, description: 'True if the settings are again as they were before the change.' }),
 });
 type Entry = Omit<ValueOf<typeof entrySchema>, 'at'> & { readonly atMs: WallMs | null };
@@ -294,11 +295,23 @@ function jobEntries(question: Question, name: string, timezone: string | undefin
   const actions = (job === undefined ? [] : actionsOnJob(state, job, times))
     .filter(({ type }) => type !== 'changed')
     .map(({ atMs, by, text: words, execution }): Entry => ({ atMs, who: by, text: words, job: name, execution }));
-  const versions = changes.map((change): Entry => {
+  const versions = changes.map((change, at): Entry => {
     const { type, by } = change;
     const words =
       type === 'not_kept' ? 'Definition before the first stored change' : textOf({ action: `job_${type}`, about: '' });
-    return { atMs: by?.atMs ?? null, who: nameOf(by?.who), text: words, job: name, ...changeFields(question, change) };
+    const fields = changeFields(question, change);
+    const isCurrent = at === 0 && job !== undefined;
+    return {
+      atMs: by?.atMs ?? null,
+      who: nameOf(by?.who),
+      text: words,
+      job: name,
+      ...fields,
+      is_current: isCurrent || undefined,
+      restorable: isCurrent ? undefined : fields.restorable,
+      // Restoring the deleted definition does the same.
+      undoable: type !== 'deleted' && fields.undoable,
+    };
   });
   const isFound = ({ who, text: words, change }: Entry): boolean =>
     matches(

@@ -12,6 +12,14 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
+import {
+  entryChanged,
+  entryVersion,
+  versionJson,
+  versionOf,
+  versionQuery,
+  versionsQuery,
+} from '../settings/entry-versions.ts';
 import { publicUrlOf, sessionCookie } from './access.ts';
 import { mayAccessJob } from './authentication.ts';
 import { loginLimits } from './limits.ts';
@@ -260,24 +268,40 @@ const finishDeviceLogin = route('POST /v1/login/device/token', {
   },
 });
 
-const loginGroup = objectOf({
+const groupProperties = {
   group: { ...text, description: 'Name of the group. `*`: everyone.' },
   role: roleSchema,
   jobs: optional({
     ...text,
     description: 'The role is limited to jobs whose names start with this prefix. Empty: all jobs.',
   }),
-});
+};
+const loginGroup = objectOf(groupProperties);
 const groupsAnswer = { 200: ['The groups, with the role of each.', listOf(loginGroup)] } as const;
+
+/** Undefined if there are none, so that an empty list has the version `none`. */
+function storedGroups({ state }: Pick<Services, 'state'>): readonly LoginGroup[] | undefined {
+  const groups = state.single('loginGroups') ?? [];
+  return groups.length === 0 ? undefined : groups;
+}
 
 const listLoginGroups = route('GET /v1/login/groups', {
   id: 'getLoginGroups',
   tag: 'access',
   summary: 'List the roles of groups, for people who log in with single sign-on.',
   access: 'viewer of their jobs',
-  answers: groupsAnswer,
-  handle: ({ caller }, { state }: Pick<Services, 'state'>) =>
-    (state.single('loginGroups') ?? []).filter(({ jobs }) => mayAccessJob(caller, jobs)),
+  query: versionsQuery,
+  answers: {
+    200: [
+      'The groups. `version` is that of the whole list.',
+      listOf(objectOf({ ...groupProperties, version: entryVersion })),
+    ],
+  },
+  handle({ caller, query }, services: Pick<Services, 'state'>) {
+    const groups = storedGroups(services);
+    const version = versionJson(query, groups);
+    return (groups ?? []).filter(({ jobs }) => mayAccessJob(caller, jobs)).map((group) => ({ ...group, ...version }));
+  },
 });
 
 const setLoginGroups = route('PUT /v1/login/groups', {
@@ -285,11 +309,14 @@ const setLoginGroups = route('PUT /v1/login/groups', {
   tag: 'access',
   summary: 'Replace the list of groups and their roles.',
   access: 'admin',
+  query: versionQuery,
   body: { ...listOf(loginGroup), example: '[{"group":"staff","role":"viewer","jobs":""}]' },
   invalid: 'login_groups_invalid',
   answers: groupsAnswer,
-  errors: ['servers_too_old', ...writeCodes],
-  handle({ body }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
+  errors: [entryChanged, 'servers_too_old', ...writeCodes],
+  handle({ body, query }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
+    if (query.version !== undefined && query.version !== versionOf(storedGroups({ state })))
+      refuse(entryChanged, 'The login groups were changed in the meantime. Reload the page.');
     if (body.length > limits.loginGroups) reject('', `the table can have at most ${limits.loginGroups} rows`);
     const groups = body.map(({ group, role, jobs = '' }, at): LoginGroup => {
       if (group.trim() === '' || group.length > loginLimits.groupCharacters)

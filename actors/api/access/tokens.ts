@@ -18,7 +18,8 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { type AuthServices, type Caller, hashOf, mayAccessJob } from './authentication.ts';
+import { actionsQuery, rowActions } from './actions.ts';
+import { type AuthServices, type Caller, hashOf, mayAccessJob, mayUse } from './authentication.ts';
 
 const limits = {
   /** Maximum number of API tokens. Creating one reads all of them. */
@@ -67,8 +68,19 @@ const listTokens = route('GET /v1/tokens', {
   tag: 'access',
   summary: 'List tokens, without their secret values.',
   access: 'viewer of their jobs',
-  answers: { 200: ['The tokens, by name.', listOf(tokenSchema)] },
-  handle: ({ caller }, services: Pick<Services, 'state'>) => tokensOf(services, caller).map(tokenJson),
+  query: actionsQuery,
+  answers: {
+    200: [
+      'The tokens, by name.',
+      listOf(objectOf({ ...properties, actions: rowActions('revoke', "Omitted for the caller's own token.") })),
+    ],
+  },
+  handle: ({ caller, query }, services: Pick<Services, 'state'>) =>
+    tokensOf(services, caller).map((token) => {
+      // Revoking their own token would lock the caller out.
+      const mayRevoke = token.name !== caller?.name && mayUse(caller, 'admin of their jobs');
+      return { ...tokenJson(token), actions: query.actions && mayRevoke ? (['revoke'] as const) : undefined };
+    }),
 });
 
 const givenExpiry: Schema<WallMs | null> = {

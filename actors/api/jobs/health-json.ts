@@ -2,9 +2,10 @@ import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { compareInstants, wallMs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { pausedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { belongsToJob } from '../../../src/state/jobs/instances/names.ts';
 import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
-import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
@@ -65,7 +66,9 @@ export function healthJson(
 }
 
 function hasWorkFor(state: Services['state'], job: JobRecord, action: string): boolean {
-  if (action === 'rerun') return !new WorkUnderWay(state).hasAllOf(job);
+  if (action === 'rerun') return countUndoneRuns(state, job) > 0 && !new WorkUnderWay(state).hasAllOf(job);
+  if (action === 'resume')
+    return job.perNode === true ? pausedInstances(state, job).length > 0 : isPausedByFailures(job);
   if (action !== 'stop' || job.openRuns > 0) return true;
   return job.perNode === true && hasOpenInstance(state, job.name);
 }

@@ -5,6 +5,7 @@ import type { Schema } from '../../../src/encoding/json-schema.ts';
 import { listOf, named, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { definedPart } from '../../../src/state/jobs/definition/defined-part.ts';
 import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -45,6 +46,14 @@ export function findJobOfVersion(services: Versions, name: string, version: stri
   const job = services.state.job(jobName(name));
   if (job !== undefined && versionOf(services, job) === version) return job;
   return refuse('job_changed', `job ${name} was changed or deleted after you read it: read it again`);
+}
+
+/** Checks the `version` of a save. Returns the stored job, unless the request has no version, or is for a new job. */
+export function findEditedJob(services: Versions, name: string, version: string | undefined): JobRecord | undefined {
+  if (version === undefined) return undefined;
+  if (version !== 'none') return findJobOfVersion(services, name, version);
+  const isTaken = isJobName(name) && services.state.job(jobName(name)) !== undefined;
+  return isTaken ? refuse('job_changed', `a job with the name ${name} already exists`) : undefined;
 }
 
 /** If that version is no longer stored, each hidden value may have changed. */

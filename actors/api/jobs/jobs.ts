@@ -40,6 +40,7 @@ import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
+import { isStartable } from '../access/actions.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { lastPauseJson } from '../pauses/pause-json.ts';
@@ -67,7 +68,7 @@ import { changeHeader } from './job-changes.ts';
 import { refuseDraft, refuseMistakes } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
-import { findJobOfVersion } from './job-versions.ts';
+import { findEditedJob } from './job-versions.ts';
 import { examine, listWarnings } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
@@ -415,7 +416,8 @@ const savingParameters = {
   },
   version: {
     ...text,
-    description: 'Only save the job if it still has this version, from `GET /v1/jobs/{job}/version`.',
+    description:
+      'Only save the job if it still has this version, from `GET /v1/jobs/{job}/version`. `none`: if it is new.',
   },
   secrets_from: { ...text, description: 'For a copy: the job whose hidden secrets replace `***`.' },
 };
@@ -438,6 +440,7 @@ const saving = {
         ...warning,
         'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text },
         'Carillon-Notes': { description: 'The notes that `notes` has requested, as a JSON array.', schema: text },
+        'Carillon-Actions': { description: 'With `notes`: `run` if the saved job could be run.', schema: text },
         'Carillon-Warning-Fields': {
           description:
             'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`.',
@@ -459,7 +462,7 @@ const saving = {
     }
     const { value: sent, unknownKeys } = decoded;
     checkOutcome(refuseDraft(services, caller, sent, path.job));
-    const edited = query.version === undefined ? undefined : findJobOfVersion(services, sent.name, query.version);
+    const edited = findEditedJob(services, sent.name, query.version);
     const draft = withInheritedSettings(sent, () => services.state.job(jobName(sent.name)));
     const whole =
       query.secrets_from === undefined
@@ -483,6 +486,7 @@ const saving = {
         checkOutcome(namingParent(refuseParent(services.state, job)));
         const headers = [...warnings, allWarnings(warnings), warningFields(found)];
         const notes = query.notes === true ? chainNoteTexts(services, job, caller?.jobs ?? '') : [];
+        if (query.notes === true && isStartable(job)) headers.push(['Carillon-Actions', 'run']);
         if (notes.length > 0)
           headers.push(['Carillon-Notes', JSON.stringify(notes.slice(0, maxWarnings).map(headerText))]);
         return () => call.json(200, draftJson(draft), headers);

@@ -1,6 +1,6 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { attemptIdOf, type JobName, jobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { attemptIdOf, type JobName, jobName, type NodeName, wallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -19,8 +19,11 @@ import type { NotDoneRun } from '../../../src/state/runs/not-done/records.ts';
 import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/not-done/undone-plans.ts';
 import { UnreadPlans } from '../../../src/state/runs/not-done/unread-plans.ts';
 import type { AttemptRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { rowActions } from '../access/actions.ts';
+import type { Caller } from '../access/authentication.ts';
 import { nodeStates, nodeStateTitles } from '../jobs/nodes/node-groups.ts';
 import { workOnNode } from '../jobs/nodes/read-nodes.ts';
+import { RerunOffers } from '../reruns/rerun-offers.ts';
 import { usualDurations } from '../runs/attempt-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
@@ -86,6 +89,7 @@ const workSchema = objectOf({
         description: 'Whether this run is also not done on other nodes. A rerun includes them.',
       },
       ...listedMarks,
+      actions: rowActions('rerun', 'Set if the caller can repeat this run.'),
     }),
   ),
   results: optional({ ...listOf(lastResultSchema), description: 'How the listed jobs have last ended on this node.' }),
@@ -103,6 +107,7 @@ const firstRows = <Item, Row>(items: readonly Item[], rowOf: (item: Item) => Row
 
 interface Found {
   readonly member: ClusterMember;
+  readonly caller: Caller | null;
   /** The caller may only see the jobs whose names begin with this text. */
   readonly prefix: string;
   /** Whether the caller may see a job, and it matches their search. */
@@ -113,11 +118,12 @@ interface Found {
   readonly onlyHere: readonly JobName[];
 }
 
-interface OwedRun extends Partial<Pick<NotDoneRun, 'purpose' | 'reason' | 'nodes'>> {
-  readonly job: JobName;
-  readonly atMs: WallMs;
-  readonly state: string;
+interface WaitingRun
+  extends Pick<NotDoneRun, 'job' | 'atMs'>,
+    Partial<Pick<NotDoneRun, 'purpose' | 'reason' | 'nodes'>> {
+  readonly state: 'waiting';
 }
+type OwedRun = NotDoneRun | WaitingRun;
 
 /** The jobs take turns in filling the rows, so that a thousand failed reminders don't hide a failed backup. */
 class OwedRuns {
@@ -135,7 +141,7 @@ class OwedRuns {
     if (ofJob.first.length < limits.listedRows) ofJob.first.push(run);
   }
 
-  toJson(): Work['owed'] {
+  toJson(mayRerun: (run: OwedRun) => boolean): Work['owed'] {
     const all = [...this.#byJob.values()].flatMap(({ total, waiting, first }) =>
       first.map((run, turn) => ({ run, turn, total, waiting })),
     );
@@ -151,12 +157,16 @@ class OwedRuns {
         waiting_of_job: waiting,
         has_other_nodes: (run.nodes?.length ?? 0) > 1,
         ...listedMarksJson(run.reason),
+        actions: mayRerun(run) ? (['rerun'] as const) : undefined,
       }));
     return { total: this.#total, rows };
   }
 }
 
-function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiting }: Found): TimeSliced<Work['owed']> {
+function* readOwed(
+  { state, cluster }: AgendaServices,
+  { member, caller, isListed, waiting }: Found,
+): TimeSliced<Work['owed']> {
   const find = (name: string) => state.listedJob(jobName(name));
   const isOnlyHere = placeTest(runsOnlyOn(cluster.regionMembers(), member.name), find);
   // A disabled job can owe work too, so `onlyHere` isn't enough.
@@ -180,7 +190,8 @@ function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiti
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }
-  return owed.toJson();
+  const offers = new RerunOffers(state, caller);
+  return owed.toJson((run) => run.state !== 'waiting' && offers.forOne(run) !== undefined);
 }
 
 function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere }: Found, running: number): string[] {
@@ -283,7 +294,7 @@ const getNodeWork = route('GET /v1/members/:node/work', {
             const search = { node: member.name, prefix, isListed, limit: limits.listedRows + 1, waiting };
             runInSlices(readNextStarts(services, index, search), after, (due) =>
               runInSlices(
-                workJson(services, { member, prefix, isListed, attempts, waiting, due, onlyHere }),
+                workJson(services, { member, caller, prefix, isListed, attempts, waiting, due, onlyHere }),
                 after,
                 answer,
               ),

@@ -12,6 +12,8 @@ import {
 import { poolNameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { rateError } from '../../../src/state/pools/rates.ts';
 import type { PoolRecord } from '../../../src/state/pools/records.ts';
+import { actionsQuery, rowActions } from '../access/actions.ts';
+import { mayUse } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
@@ -42,6 +44,7 @@ const pool = named(
     },
     rate: optional({ ...text, description: 'Maximum number of attempts that start in a period, such as `100/m`.' }),
     version: entryVersion,
+    actions: rowActions('remove', 'Set if the caller can remove its limit.'),
     jobs: { ...count, description: 'Number of jobs in the pool.' },
     running: count,
     waiting: { ...count, description: 'Number of attempts that wait for capacity in the pool or on their node.' },
@@ -66,12 +69,14 @@ const listPools = route('GET /v1/pools', {
   tag: 'settings',
   summary: 'List pools that have a size or are used by a job.',
   access: 'viewer',
-  query: versionsQuery,
+  query: { ...versionsQuery, ...actionsQuery },
   answers: { 200: ['The pools, by name.', listOf(pool)] },
-  handle: ({ query }, { state }: Pick<Services, 'state'>) =>
-    state
-      .list('pools', '', limits.listedPools)
-      .map((one) => ({ ...poolJson(one), ...versionJson(query, limitsOf(one)) })),
+  handle: ({ query, caller }, { state }: Pick<Services, 'state'>) =>
+    state.list('pools', '', limits.listedPools).map((one) => {
+      const mayRemove = one.size !== null && mayUse(caller, 'admin');
+      const actions = query.actions && mayRemove ? (['remove'] as const) : undefined;
+      return { ...poolJson(one), ...versionJson(query, limitsOf(one)), actions };
+    }),
 });
 
 const givenRate = {

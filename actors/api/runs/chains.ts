@@ -101,6 +101,7 @@ const nightSchema = objectOf({
   run: { ...text, description: 'Id of one of its runs.' },
   from: time,
   states: { ...mapOf(oneOf(chainStates)), description: 'The latest state of each job.' },
+  blocked: { ...listOf(text), description: 'The jobs that wait for the work of their parents.' },
   selected: flag,
 });
 
@@ -135,6 +136,7 @@ const listChains = route('GET /v1/jobs/:job/chains', {
               run: runId(runStamp),
               from: timeOf(periodOf(runs, services.nowMs())[0]),
               states: Object.fromEntries(runs.map(({ job, state }) => [job, state])),
+              blocked: runs.filter(({ notDone }) => notDone?.state === 'blocked').map(({ job }) => job),
               selected: isSelected,
             })),
           };

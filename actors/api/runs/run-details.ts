@@ -16,7 +16,6 @@ import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
-import { findNotDone } from '../../../src/state/runs/not-done/not-done-reads.ts';
 import { reasonOfAbsence } from '../../../src/state/runs/reasons/reasons.ts';
 import type { AttemptRecord, RunRef } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
@@ -70,7 +69,10 @@ const runProperties = {
     ...listOf(either(recentAttemptSchema, waitingAttemptSchema)),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
-  actions: { ...listOf(oneOf(runActions)), description: 'What the caller can do with the run.' },
+  actions: {
+    ...listOf(oneOf(runActions)),
+    description: 'What the caller can do with the run. `run_again`: start an additional run with its input.',
+  },
   repeated_by: optional(repeatedBy),
   chain: optional(causedSchema),
   exit_code: optional({ ...count, description: 'Exit code of the last attempt, if its program has exited by itself.' }),
@@ -207,7 +209,7 @@ function runJson(
   const stored = services.state.job(job);
   const owner = stored?.owner ?? '';
   const purpose = purposeOf(record);
-  const listed = stored && purpose ? findNotDone(services.state, stored, purpose) : undefined;
+
   const attempts = [
     ...runs.map(recentAttempts(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
@@ -228,7 +230,10 @@ function runJson(
     absence: describeAbsence(record),
     waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
-    actions: stored === undefined ? [] : actionsOfRun(caller, stored, { record, listed, repetition }),
+    actions:
+      stored === undefined
+        ? []
+        : actionsOfRun(services, caller, stored, { record, repetition, hasFailedNodes: failedNodes.length > 0 }),
     exit_code: last && exitCodeOf(services, last),
     values: last?.values,
     repeated_by: shownRepetition(services, repetition),

@@ -5,6 +5,7 @@ import {
   objectOf,
   oneOf,
   optional,
+  stringMap,
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
@@ -13,11 +14,13 @@ import { tokenRules } from '../../../src/state/access/records.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
 import { catchupWindowOf } from '../../../src/state/schedules/catchup.ts';
 import { catchupWindows, untaggedRules, weeklySummaryRules } from '../../../src/state/settings/records.ts';
+import type { Caller } from '../access/authentication.ts';
 import { checkDefaultRecipients, shownRecipients } from '../notifications/recipients.ts';
 import { writeCodes } from '../server/documentation.ts';
-import { reject } from '../server/refusals.ts';
+import { refuse, reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
+import { entryChanged, versionOf } from './entry-versions.ts';
 
 const properties = {
   untagged_jobs: {
@@ -56,6 +59,7 @@ const settings = objectOf({
     }),
     description: 'The time zone rules that all servers use. Omitted until the leader has chosen them.',
   }),
+  versions: optional({ ...stringMap, description: 'Only with `versions`: the version of each setting.' }),
   mail_server: optional({
     ...flag,
     description: 'Whether this server can send email. Omitted while this is not known.',
@@ -69,18 +73,32 @@ function zoneRulesOf({ state }: Reads): Pick<ValueOf<typeof settings>, 'timezone
   return rules === undefined ? {} : { timezone_rules: { version: rules.version, server: rules.servers[0] ?? '' } };
 }
 
+const storedSettings = (services: Reads): Omit<ValueOf<typeof settings>, 'default_recipients'> => ({
+  untagged_jobs: untaggedRule(services),
+  tokens: services.state.single('tokens') ?? 'reachable',
+  timezone: services.rules.defaultTimezone(),
+  clock_change: services.rules.defaultClockChange(),
+  catchup_window: catchupWindowOf(services.state.timezone()),
+  weekly_summary: services.state.single('hasWeeklySummary') === false ? 'never' : 'monday',
+});
+
+/** The version of the recipients is derived from what the caller sees, so that it reveals no hidden URL. */
+function versionsOf(caller: Caller | null, services: Reads): Readonly<Record<string, string>> {
+  const shown = {
+    ...storedSettings(services),
+    default_recipients: shownRecipients(caller, defaultRecipientsIn(services.state)),
+  };
+  return Object.fromEntries(Object.entries(shown).map(([key, value]) => [key, versionOf(value)]));
+}
+
 const currentSettings =
-  ({ caller }: Pick<Input<never>, 'caller'>, services: Reads): Reply<ValueOf<typeof settings>> =>
+  ({ caller }: Pick<Input<never>, 'caller'>, services: Reads, hasVersions = false): Reply<ValueOf<typeof settings>> =>
   ({ answer }) =>
     services.requests.hasMailServer((has) =>
       answer({
-        untagged_jobs: untaggedRule(services),
-        tokens: services.state.single('tokens') ?? 'reachable',
-        timezone: services.rules.defaultTimezone(),
-        clock_change: services.rules.defaultClockChange(),
-        catchup_window: catchupWindowOf(services.state.timezone()),
-        weekly_summary: services.state.single('hasWeeklySummary') === false ? 'never' : 'monday',
+        ...storedSettings(services),
         default_recipients: shownRecipients(caller, defaultRecipientsIn(services.state)),
+        versions: hasVersions ? versionsOf(caller, services) : undefined,
         ...zoneRulesOf(services),
         ...(has === undefined ? {} : { mail_server: has }),
       }),
@@ -91,8 +109,9 @@ const getSettings = route('GET /v1/settings', {
   tag: 'settings',
   summary: 'Get the settings of the cluster.',
   access: 'viewer',
+  query: { versions: { ...flag, description: 'Include `versions`.' } },
   answers: { 200: ['The settings.', settings] },
-  handle: (input, services: Reads) => currentSettings(input, services),
+  handle: (input, services: Reads) => currentSettings(input, services, input.query.versions),
 });
 
 const setSettings = route('PUT /v1/settings', {
@@ -100,11 +119,12 @@ const setSettings = route('PUT /v1/settings', {
   tag: 'settings',
   summary: 'Change the settings of the cluster.',
   access: 'admin',
+  query: { version: { ...text, description: 'Fail unless the setting still has this version.' } },
   body: { ...objectOf(allOptional(properties)), example: '{"timezone":"Europe/Berlin"}' },
   invalid: 'settings_invalid',
   answers: { 200: ['The settings.', settings] },
-  errors: ['servers_too_old', ...writeCodes],
-  handle({ body, caller }, services: Reads & Changing) {
+  errors: [entryChanged, 'servers_too_old', ...writeCodes],
+  handle({ body, query, caller }, services: Reads & Changing) {
     const { untagged_jobs: untagged, tokens: rule, timezone, clock_change: clockChange, default_recipients: to } = body;
     const { catchup_window: catchupWindow, weekly_summary: weekly } = body;
     const { rules, nowMs, writes } = services;
@@ -117,6 +137,9 @@ const setSettings = route('PUT /v1/settings', {
         '',
         'the body must contain exactly one setting: untagged_jobs, tokens, timezone, clock_change, catchup_window, weekly_summary or default_recipients',
       );
+    const [key = ''] = Object.entries(body).find(([, value]) => value !== undefined) ?? [];
+    if (query.version !== undefined && query.version !== versionsOf(caller, services)[key])
+      refuse(entryChanged, 'This setting was changed in the meantime. Check it, and save it again.');
     if (to !== undefined)
       return propose(
         writes,

@@ -19,6 +19,7 @@ import { parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import { findStep } from '../../../../src/state/runs/chains/step-inputs.ts';
 import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { wholeOf } from '../../../../src/state/runs/launch/purposes.ts';
+import { isBeforeSuccess } from '../../../../src/state/runs/not-done/latest-only.ts';
 import { dateOfWork, localTimeOfRun, zoneOfDates } from '../../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { dueOutcomes, type Run } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
@@ -26,6 +27,7 @@ import { runId } from '../../../../src/state/runs/runs.ts';
 import { isRepeatable, offered } from '../../access/actions.ts';
 import type { Caller } from '../../access/authentication.ts';
 import { mayAccessJob } from '../../access/authentication.ts';
+import { WorkUnderWay } from '../../reruns/under-way.ts';
 import { timeOf } from '../../server/answers.ts';
 import { route } from '../../server/route.ts';
 import { findJobOrInstance, type Services } from '../../server/services.ts';
@@ -46,6 +48,7 @@ const stepSchema = named(
       ...oneOf([...dueOutcomes, 'repaired', 'marked', 'blocked', 'running']),
       description: '`repaired`: a later run for the same night has succeeded. `marked`: a person has done the step.',
     },
+    is_done: flag,
     marked_by: optional({ ...text, description: 'Omitted if the name is unknown.' }),
     run: optional({ ...text, description: 'Id of the latest run of the step.' }),
     execution: optional({ ...text, description: 'Id of its last attempt, or on several nodes of a failed one.' }),
@@ -71,6 +74,7 @@ const nightsSchema = named(
         objectOf({
           at: time,
           for: { ...text, description: 'The same time in the time zone of the chain.' },
+          state: { ...oneOf(['running', 'not_done', 'done']), description: 'Skipped steps leave no work to do.' },
           is_manual: { ...flag, description: 'Whether a request has started the chain, and not a schedule.' },
           steps: { ...listOf(stepSchema), description: 'Jobs that have nothing stored for this night are omitted.' },
         }),
@@ -121,18 +125,26 @@ function* readNights(
   }));
   const columns = columnsOf(chosen, links, yield* readSteps(services.state, jobs));
   const end = Math.max(0, columns.length - skip);
+  const underWay = new WorkUnderWay(services.state);
   const nights = [];
   for (const { work, steps } of columns.slice(Math.max(0, end - limit), end)) {
     const shown: ShownStep[] = [];
+    const awaiting = findStepsBeforeRunning(links, steps);
     let localTime: string | undefined;
     for (const job of jobs) {
       const step = steps.get(job.name);
       if (step === undefined) continue;
-      const json = stepJson(services, caller, job, step);
+      const json = stepJson(services, caller, job, step, { underWay, awaitsStep: awaiting.has(job.name) });
       if (step.work.forMs === work.forMs) localTime ??= json.for;
       if (shown.push(json) % STEPS_PER_SLICE === 0) yield;
     }
-    nights.push({ at: timeOf(work.forMs), for: localTime ?? '', is_manual: work.id !== '', steps: shown });
+    nights.push({
+      at: timeOf(work.forMs),
+      for: localTime ?? '',
+      state: stateOfNight(shown),
+      is_manual: work.id !== '',
+      steps: shown,
+    });
     yield;
   }
   const timezone = jobs[0] === undefined ? '' : zoneOfDates(services.rules, jobs[0]).name;
@@ -152,7 +164,43 @@ function stateOf({ runs, owed }: StoredStep): ShownStep['state'] {
   return runs.length > 1 || last.startedBy?.how === 'rerun' ? 'repaired' : 'succeeded';
 }
 
-function stepJson(services: Reads, caller: Caller | null, job: JobRecord, step: StoredStep): ShownStep {
+function stateOfNight(steps: readonly ShownStep[]): 'running' | 'not_done' | 'done' {
+  if (steps.some(({ state }) => state === 'running')) return 'running';
+  return steps.every((step) => step.is_done || step.state === 'skipped') ? 'done' : 'not_done';
+}
+
+/** Returns the jobs after which a step of this night is still running. `links` has each job after its parents. */
+function findStepsBeforeRunning(
+  links: readonly { readonly name: JobName; readonly parents: readonly JobName[] }[],
+  steps: ReadonlyMap<JobName, StoredStep>,
+): ReadonlySet<JobName> {
+  const found = new Set<JobName>();
+  for (const { name, parents } of links.toReversed()) {
+    const isRunning = steps.get(name)?.runs.at(-1)?.result === null;
+    if (isRunning || found.has(name)) for (const parent of parents) found.add(parent);
+  }
+  return found;
+}
+
+interface OtherWork {
+  readonly underWay: WorkUnderWay;
+  /** Whether a later step of the same night is running. */
+  readonly awaitsStep: boolean;
+}
+
+function mayRepeat(job: JobRecord, { work, owed }: StoredStep, { underWay, awaitsStep }: OtherWork): boolean {
+  if (awaitsStep || !isRepeatable(job, null)) return false;
+  if (owed !== undefined) return !underWay.has(job, owed) && !underWay.isReplaced(job, owed);
+  return job.latestOnly !== true || !isBeforeSuccess(job, work);
+}
+
+function stepJson(
+  services: Reads,
+  caller: Caller | null,
+  job: JobRecord,
+  step: StoredStep,
+  others: OtherWork,
+): ShownStep {
   const { state, rules } = services;
   const { work, runs, owed } = step;
   const shownState = stateOf(step);
@@ -166,10 +214,11 @@ function stepJson(services: Reads, caller: Caller | null, job: JobRecord, step: 
     at: timeOf(work.forMs),
     for: localTimeOfRun(rules, dateOfWork(state, wholeOf(work), job)),
     state: shownState,
+    is_done: step.isDone,
     marked_by: (shownState === 'marked' && last?.startedBy?.who) || undefined,
     note: reason && explainSkip(reason).text,
     ...(hasStarted && runJson(services, last)),
-    actions: offered(caller, job.name, { rerun: isOpen && isRepeatable(job, null), done: isOpen && !step.isDone }),
+    actions: offered(caller, job.name, { rerun: isOpen && mayRepeat(job, step, others), done: isOpen && !step.isDone }),
     inputs_lost: !hasInputs || undefined,
   };
 }

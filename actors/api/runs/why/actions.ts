@@ -2,6 +2,7 @@ import type { JobName } from '../../../../src/common/units.ts';
 import { actionsOfJob, actionsOfListed } from '../../access/actions.ts';
 import type { Caller } from '../../access/authentication.ts';
 import { lacksRunFor } from '../../reruns/backfill.ts';
+import { WorkUnderWay } from '../../reruns/under-way.ts';
 import type { Services } from '../../server/services.ts';
 import type { Situation, Verdict } from './situation.ts';
 
@@ -18,7 +19,7 @@ export function actionsAt(
   const job = services.state.job(name);
   if (job === undefined) return [];
   const { notDone, waiting, atMs } = situation;
-  const ofListed = notDone === null ? [] : actionsOfListed(caller, job, notDone);
+  const ofListed = notDone === null ? [] : actionsOfListed(caller, job, notDone, new WorkUnderWay(services.state));
   const hasNotStarted = outcome === 'skipped' || outcome === 'missed';
   const isLeftOut = hasNotStarted && notDone === null && waiting.length === 0;
   const ofJob = actionsOfJob(caller, job);
