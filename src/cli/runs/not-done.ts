@@ -42,13 +42,15 @@ interface Listed {
   /** False if the earlier runs may be for other customers or payments, which `latest_only` would settle too. */
   readonly suggestsLatestOnly?: boolean;
   /** Runs that are only counted, because the output already has a row for them. */
+  /** Whether the server offers a rerun of the whole list, which it also does while their jobs are running. */
+  readonly offersRerun?: boolean;
   readonly isShown?: ((run: NotDoneWork) => boolean) | undefined;
   readonly maxRows?: number;
 }
 
 /** Describes the runs whose work is missing. `selection`: the options of `rerun` that select them. */
 export function notDoneText(
-  { total, runs, earlier = 0, suggestsLatestOnly, isShown, maxRows = listedNotDone }: Listed,
+  { total, runs, earlier = 0, suggestsLatestOnly, offersRerun, isShown, maxRows = listedNotDone }: Listed,
   selection: string,
   time: TimeFormat,
   host: CliHost,
@@ -71,7 +73,7 @@ export function notDoneText(
   const table = aboutCurrent + aboutEarlier;
   const repeatable = runs.filter(({ actions }) => actions.includes('rerun')).length;
   // The command dismisses all runs, also those that the list leaves out and that a rerun could repeat.
-  if (repeatable === 0 && runs.length === total)
+  if (repeatable === 0 && runs.length === total && !offersRerun)
     return `\n${table}Carillon can't repeat ${total === 1 ? 'this run' : 'these runs'}. To remove ${total === 1 ? 'it' : 'them'} from the list: ${dismiss}\n`;
   const all = total === 1 ? 'this run' : `${total > rows.length ? 'all' : 'these'} ${total} runs`;
   const which = repeatable === runs.length ? all : 'the runs that Carillon can start';
@@ -106,7 +108,7 @@ export async function readNotDoneText(
   const answer = await client.send({ method: 'GET', path: `v1/not-repeated-runs?${query}`, about: 'the runs' });
   const selection = ['--not-done', job && `--job ${job}`, owner && `--owner ${wordOf(owner)}`];
   if (answer.status !== 200) return '';
-  const { total, runs, earlier, earlier_with_input: withInput, manual_success_at: manualAt } = objectIn(answer);
+  const { total, runs, rerun, earlier, earlier_with_input: withInput, manual_success_at: manualAt } = objectIn(answer);
   const shown = await shownJobs;
   const listed = notDoneText(
     {
@@ -114,6 +116,7 @@ export async function readNotDoneText(
       runs,
       earlier,
       suggestsLatestOnly: withInput === 0,
+      offersRerun: rerun !== undefined,
       maxRows: limit,
       isShown: (run) => shown?.has(run.job) === true,
     },
