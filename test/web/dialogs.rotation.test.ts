@@ -204,6 +204,28 @@ describe('dialogs and forms', needsBrowser, () => {
     await takePicture(page, 'rerun-result');
   });
 
+  it('offer no rerun of a single run while its job is running, because the server would leave it out', async () => {
+    const failed = await site.use(async (cluster) => {
+      cluster.script = () => ({ fails: true });
+      await cluster.apply({ ...manual, name: 'busy' });
+      await cluster.must('run busy --detach --yes');
+      await cluster.runFor(5_000);
+      cluster.script = () => ({ runMs: 20_000 });
+      await cluster.must('run busy --detach --yes');
+      await cluster.runFor(2_000);
+      return cluster.starts.find(({ job }) => job === 'busy');
+    });
+    const rerun = page.getByRole('button', { name: 'Rerun', exact: true });
+    await site.go(page, `jobs/busy/runs/${failed?.id}`);
+    await page.getByRole('button', { name: 'Run with options…' }).waitFor();
+    await site.settle(page);
+    expect(await rerun.count()).toBe(0);
+
+    await site.use((cluster) => cluster.runFor(25_000));
+    site.reportEvent();
+    await rerun.waitFor();
+  });
+
   it("show the due times of a backfill in the job's time zone", async () => {
     await apply({ ...manual, name: 'berlin', schedule: '0 2 * * *', timezone: 'Europe/Berlin' });
     await site.go(page, 'jobs/berlin');
@@ -309,5 +331,120 @@ describe('dialogs and forms', needsBrowser, () => {
     await field.and(page.locator('[aria-invalid="true"]')).waitFor();
     expect(await page.locator('.field', { has: field }).textContent()).toMatch(reason);
     await takePicture(page, `refusal-${section}`);
+  });
+
+  it('keep the variables that two tabs have changed', async () => {
+    const job = { ...manual, name: 'two-tabs' };
+    await apply({ ...job, env: { A: '1', B: '1' } });
+    await site.go(page, 'jobs/two-tabs/edit');
+    await page.getByLabel('Variables, value 1').fill('mine');
+    await apply({ ...job, env: { A: '1', B: 'theirs' } });
+    await click('Save changes');
+    await inDialog('Only the settings that you changed are saved');
+    await takePicture(page, 'two-tabs');
+    await click('Save my changes');
+    await page.waitForURL('**/ui/jobs/two-tabs');
+    expect(await ask('GET', '/v1/jobs/two-tabs')).toMatchObject({ executor_config: { env: 'A=mine,B=theirs' } });
+  });
+
+  it('offer "Save and run" only if the saved job could run', async () => {
+    const button = page.getByRole('button', { name: 'Save and run' });
+    await site.go(page, 'jobs/two-tabs/edit');
+    await button.waitFor();
+    await open(page, 'Dates and outages');
+    await page.getByLabel('Disabled', { exact: true }).check();
+    await button.waitFor({ state: 'detached' });
+  });
+
+  it('keep a setting and the login groups that another tab has changed', async () => {
+    await site.go(page, 'settings#cluster');
+    await page.getByLabel('Time zone', { exact: true }).selectOption('Europe/Paris');
+    await ask('PUT', '/v1/settings', { timezone: 'Africa/Abidjan' });
+    await click('Save changes');
+    await page.getByText('This setting was changed in the meantime').waitFor();
+    expect(await ask('GET', '/v1/settings')).toMatchObject({ timezone: 'Africa/Abidjan' });
+
+    const theirs = [{ group: 'ops', role: 'viewer', jobs: '' }];
+    await site.go(page, 'settings#login-groups');
+    await page.getByText('No login groups yet').waitFor();
+    await ask('PUT', '/v1/login/groups', theirs);
+    await click('New login group');
+    await page.getByLabel('Group', { exact: true }).fill('staff');
+    await click('Save');
+    await inDialog('The login groups were changed in the meantime');
+    expect(await ask('GET', '/v1/login/groups')).toEqual(theirs);
+  });
+
+  it('refuse a pause of no jobs, and name the nearest owner', async () => {
+    await apply({ ...manual, name: 'pay', schedule: '@daily', owner: 'finance' });
+    await site.go(page, 'problems?owner=');
+    await click('Pause schedules…');
+    const dialog = page.getByRole('dialog');
+    const confirm = dialog.getByRole('button', { name: 'Pause schedules' });
+    await dialog.getByText('Selection', { exact: true }).click();
+    await dialog.getByLabel('Names that begin with').fill(' ');
+    await inDialog('No job is selected');
+    expect(await confirm.isDisabled()).toBe(true);
+    await dialog.getByLabel('Owner', { exact: true }).fill('Finance');
+    await inDialog('did you mean the owner finance?');
+    await takePicture(page, 'pause-of-no-jobs');
+    expect(await confirm.isDisabled()).toBe(true);
+  });
+
+  it('call a job and its child skipped when their pause has ended', async () => {
+    site.show(await Cluster.start({ agents: 1 }));
+    await site.use(async (cluster) => {
+      await cluster.apply([
+        { ...manual, name: 'parent', schedule: '1 0 * * *' },
+        { name: 'child', after: { jobs: ['parent'] }, command: 'work', tags: manual.tags },
+      ]);
+      await cluster.must('pause parent --until 100s --on-resume skip');
+      await cluster.runTo(130_000);
+    });
+    await site.go(page, 'jobs?owner=');
+    for (const job of ['parent', 'child']) await page.locator(`tr[data-job=${job}] .state[title^=Skipped]`).waitFor();
+    await site.settle(page);
+    await takePicture(page, 'after-skipping-pause');
+    expect(await page.locator('body').innerText()).not.toMatch(/paused/i);
+  });
+
+  it('show a queued run and each step of a backfill with its origin, and explain their start', async () => {
+    await site.use(async (cluster) => {
+      cluster.script = () => ({ fails: true });
+      const hours = '00:00-00:06; 22:00-23:00';
+      await cluster.apply({ ...manual, name: 'load', schedule: '3,4,5 0 * * *', latest_only: false, hours });
+      await cluster.runTo(7 * MINUTE_MS);
+      await cluster.must('run load --queue --detach --yes');
+      await cluster.ask('POST', '/v1/jobs/load/backfill', {
+        due_times: [3, 4, 5].map((at) => timeText(at * MINUTE_MS)),
+      });
+      await cluster.runFor(5_000);
+    });
+    await site.go(page, 'schedule?q=load');
+    const origins = page.locator('.agenda .note', { hasText: /^(?:Backfill of|Manual|By )/ });
+    await origins.nth(3).waitFor();
+    await takePicture(page, 'held-origins');
+    expect((await origins.allInnerTexts()).map((text) => text.startsWith('Backfill of')).sort()).toEqual([
+      false,
+      true,
+      true,
+      true,
+    ]);
+
+    await site.go(page, `jobs/load/why?at=${timeText(22 * 60 * MINUTE_MS)}`);
+    const answer = await page.getByRole('region', { name: 'Answer' }).getByRole('heading').innerText();
+    await takePicture(page, 'held-why');
+    expect(answer).not.toMatch(/not due/i);
+  });
+
+  it('offer a rerun for the filter "Not done" only if the server would start a run', async () => {
+    const rerun = page.getByRole('button', { name: 'Rerun all…' });
+    await site.go(page, 'jobs?work=not_repeated');
+    await page.locator('tr[data-job=load]').waitFor();
+    await site.settle(page);
+    expect(await rerun.count()).toBe(0);
+    await ask('DELETE', '/v1/jobs/load/backfill');
+    site.reportEvent();
+    await rerun.waitFor();
   });
 });

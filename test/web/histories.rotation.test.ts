@@ -46,14 +46,10 @@ describe.each(seeds)('the pages of the history %i', needsBrowser, (seed) => {
 
     await open(page, 'schedule?q=remind');
     await page.getByRole('button', { name: 'Show all runs of today and tomorrow' }).click();
-    const groupOf = (words: string) =>
-      page
-        .locator('.run-group')
-        .filter({ has: page.getByText(words, { exact: true }) })
-        .textContent()
-        .then(String);
-    expect(keysIn(await groupOf('3 runs failed'))).toEqual(failed);
-    expect(keysIn(await groupOf(`${keys.length - 3} runs`)).filter((key) => failed.includes(key))).toEqual([]);
+    const group = page.locator('.run-group').filter({ has: page.getByText(`${keys.length} runs, 3 failed`) });
+    const named = String(await group.textContent());
+    expect([keysIn(named), await page.locator('.run-group').count()]).toEqual([undone, 1]);
+    expect(named).toContain('1 succeeded on rerun');
 
     const why = await open(page, 'jobs/remind/why');
     expect(undone).toEqual(expect.arrayContaining(keysIn(why)));

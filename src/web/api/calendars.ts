@@ -2,9 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import type { Calendar } from '../../../dist/api-types.d.ts';
 import { request } from './client.ts';
 
-/** Returns all calendars. Empty while loading. */
-export function useCalendars(): readonly Calendar[] {
-  const { data = [] } = useQuery({
+/** Returns all calendars. Undefined while loading. */
+export function useCalendars(): readonly Calendar[] | undefined {
+  const { data } = useQuery({
     queryKey: ['all calendars'],
     // No event reports changed calendars, so cached ones are only used for this time, in ms.
     staleTime: 10_000,

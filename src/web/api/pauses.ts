@@ -6,20 +6,21 @@ import { useWho } from './session.ts';
 export type Pause = Operations['GET /v1/schedule-pauses']['answer'][number];
 
 const restMs = 1_000;
-const restOfLimitedMs = 10_000;
+const pollOfLimitedMs = 10_000;
 
 /** Returns the active pauses, oldest first. */
 export function usePauses(): readonly Pause[] {
-  // Users who are limited to some jobs don't receive events about pauses. For them, the list is loaded again when one
-  // of their jobs starts or ends, but at most every ten seconds.
+  // Users who are limited to some jobs don't receive events about pauses. For them, the list is loaded again every
+  // ten seconds.
   const isLimited = (useWho()?.jobs ?? '') !== '';
   const { answer } = useLiveQuery(
     'GET /v1/schedule-pauses',
     {},
     {
-      concerns: ({ topic }) => topic === (isLimited ? 'launch' : 'pause'),
-      restMs: isLimited ? restOfLimitedMs : restMs,
+      concerns: ({ topic }) => topic === 'pause',
+      restMs,
+      ...(isLimited && { pollMs: pollOfLimitedMs }),
     },
   );
-  return (answer?.body ?? []).filter(({ ended, until }) => !ended && Date.parse(until) > Date.now());
+  return (answer?.body ?? []).filter(({ ended }) => !ended);
 }

@@ -74,11 +74,11 @@ async function requestStops(runs: readonly ActiveRun[]): Promise<readonly Refusa
 /** The server caches long lists for a short time, so the first request is also sent this long after the start. */
 const countEveryMs = 2_000;
 
-/** Counts those of the started runs that have not ended. Null until that is known. */
-export const useActiveCount = (started: StartedRuns): number | null =>
+/** Returns those of the started runs that have not ended. Null until that is known. */
+export const useActiveRuns = (started: StartedRuns): readonly ActiveRun[] | null =>
   useQuery({
     queryKey: ['started runs', started.id],
-    queryFn: async ({ signal }) => startedIn(await loadActiveRuns(started.jobs, signal), started).length,
+    queryFn: async ({ signal }) => startedIn(await loadActiveRuns(started.jobs, signal), started),
     initialData: null,
     staleTime: countEveryMs,
     refetchInterval: countEveryMs,

@@ -54,14 +54,14 @@ export function useMembers(): readonly Member[] | null {
   return answer?.body ?? null;
 }
 
-/** Returns the nodes that are connected, but belong to another cluster. */
+/** Returns the nodes that are connected, but belong to another cluster. `nodes` is undefined while loading. */
 export function useRefusingNodes() {
   const { answer, renew } = useLiveQuery(
     'GET /v1/members/refusing',
     {},
     { concerns: ({ topic }) => topic === 'member', pollMs: limits.refusalPollMs },
   );
-  return { nodes: answer?.body ?? [], renew };
+  return { nodes: answer?.body, renew };
 }
 
 /** Returns the settings that determine on which nodes jobs without tags run. Null while loading. */

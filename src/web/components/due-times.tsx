@@ -88,7 +88,7 @@ export type LeftOutTime = NonNullable<Preview['left_out']>[number];
 
 /** Explains why a time is skipped. If the reason is a calendar that has a name for the day, that name is displayed. */
 function Reason({ of: { time, by, calendar } }: { readonly of: LeftOutTime }) {
-  const day = useCalendars().find(({ name }) => name === calendar)?.days[time.slice(0, 10)];
+  const day = useCalendars()?.find(({ name }) => name === calendar)?.days[time.slice(0, 10)];
   const others = { clock_change: 'daylight saving time', user: 'a user', hours: 'outside the hours' };
   return by === 'calendar' ? day || `calendar ${calendar}` : others[by];
 }

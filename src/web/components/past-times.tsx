@@ -38,9 +38,6 @@ const minuteMs = 60_000;
 const shownDays = 7;
 const pollMs = 2_000;
 
-const isOpen = ({ state, may_have_succeeded }: DueTime): boolean =>
-  state !== 'succeeded' && state !== 'running' && !may_have_succeeded;
-
 /** A dialog for a backfill, which runs a job again for past due times. Those that didn't succeed are preselected. */
 export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
   const { name, params = [] } = job;
@@ -65,7 +62,7 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
   );
   const times = latest?.due_times ?? [];
   const underWay = latest?.under_way ?? null;
-  const open = times.filter(isOpen);
+  const open = times.filter((time) => time.needs_run);
   const shown = isAll ? times : open;
   const chosen = shown.filter(({ time }) => !left.has(time));
   const repeated = chosen.filter(({ state }) => state === 'succeeded').length;
@@ -83,7 +80,7 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
     });
   };
   const pick = (time: string): void => setLeft(toggled(left, time));
-  const isExclusive = !['', 'allow'].includes(job.concurrency);
+  const parallelCounts = [2, 4, 8].filter((count) => count <= (latest?.max_at_once ?? 1));
   return (
     <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
       <DialogTitle>Backfill {name}</DialogTitle>
@@ -114,7 +111,9 @@ export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
               <label htmlFor={`${id}-at-once`}>Parallel runs</label>
               <Select id={`${id}-at-once`} value={atOnce} onChange={setAtOnce}>
                 <option value="1">1, oldest first</option>
-                {!isExclusive && ['2', '4', '8'].map((count) => <option key={count}>{count}</option>)}
+                {parallelCounts.map((count) => (
+                  <option key={count}>{count}</option>
+                ))}
               </Select>
             </div>
           </div>

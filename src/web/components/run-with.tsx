@@ -96,7 +96,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
             set={(value) => setValues({ ...values, [param.name ?? '']: value })}
           />
         ))}
-        <Start value={start} set={setStart} />
+        {allows(job, 'plan') && <Start value={start} set={setStart} />}
         {mayChange && <Others job={job} values={others} set={(key, value) => setOthers({ ...others, [key]: value })} />}
         <div className="sunken">
           {start === null ? (

@@ -162,7 +162,7 @@ function useJobCommands(text: string, go: Go): Findings & { readonly others: rea
 }
 
 function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[] {
-  const { name, disabled, not_repeated: notDone, runs: [latest] = [] } = job;
+  const { name, disabled, not_repeated: notDone = 0, runs: [latest] = [] } = job;
   const action = (words: string, icon: IconName, run: () => unknown): Command => ({
     words,
     kind: 'Action',
@@ -173,9 +173,7 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
   const toggle = () => changeNow(disabled ? 'enable' : 'disable', [name]).then(renew);
   return [
     allows(job, 'run') && action(`Run ${name} now`, 'run', () => runAfterAsking(name).then(renew)),
-    allows(job, 'rerun') &&
-      notDone !== undefined &&
-      action(`Rerun ${countText(notDone, 'run')} of ${name}…`, 'notDone', rerun),
+    allows(job, 'rerun') && action(`Rerun ${countText(notDone, 'run')} of ${name}…`, 'notDone', rerun),
     allows(job, 'stop') &&
       action(`Stop ${name}…`, 'stopped', () =>
         job.per_node || latest?.state !== 'running' ? askToStopJob(name) : askToStop({ job_name: name, ...latest }),

@@ -101,7 +101,7 @@ export function Palette() {
             {error}
           </p>
         )}
-        {search !== null && commands.length === 0 && <p className="palette-note quiet">No results</p>}
+        {!isOld && commands.length === 0 && <p className="palette-note quiet">No results</p>}
       </ComboboxProvider>
     </Dialog>
   );

@@ -82,6 +82,7 @@ export async function pagesOf(cluster: Cluster): Promise<readonly string[]> {
     'problems?owner=',
     ...problems,
     'jobs',
+    'jobs?work=not_repeated',
     ...['drawn-w', 'remind', 'export', 'invoice', 'nightly', 'held', 'cleanup'].map((job) => `jobs/${job}`),
     ...['drawn-w', 'remind', 'export'].map((job) => `jobs/${job}/why`),
     ...['export', 'report'].map(attemptOf),

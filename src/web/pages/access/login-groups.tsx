@@ -12,24 +12,21 @@ type LoginGroup = Operations['GET /v1/login/groups']['answer'][number];
 
 const EVERYONE = '*';
 
-const isSame = (a: LoginGroup, b: LoginGroup): boolean => a.group === b.group && a.role === b.role && a.jobs === b.jobs;
-
 /** Manages the permissions of people who log in with single sign-on. They depend on their groups. */
 export function LoginGroups() {
-  const { answer, error, renew } = useLiveQuery('GET /v1/login/groups', {}, { concerns: () => false });
+  const { answer, error, renew } = useLiveQuery('GET /v1/login/groups', { versions: true }, { concerns: () => false });
   const groups: readonly LoginGroup[] = answer?.body ?? [];
   /** The row that is edited in the dialog. */
   const [chosen, setChosen] = useState<LoginGroup | 'new' | null>(null);
   const row = chosen === 'new' ? null : chosen;
-  /** Replaces, adds or removes a row. First loads the current table, because another admin may have changed it. */
+  /** Replaces, adds or removes a row. */
   const change = async (before: LoginGroup | null, after: LoginGroup | null): Promise<null> => {
-    const { body: current } = await request('GET /v1/login/groups');
-    const at = before === null ? -1 : current.findIndex((each) => isSame(each, before));
-    if (before !== null && at < 0) throw new Error('This row was changed in the meantime. Reload the page.');
+    const version = (before ?? groups[0])?.version ?? 'none';
     const added = after === null ? [] : [after];
-    await request('PUT /v1/login/groups', {
-      body: at < 0 ? [...current, ...added] : current.toSpliced(at, 1, ...added),
-    });
+    const changed =
+      before === null ? [...groups, ...added] : groups.flatMap((each) => (each === before ? added : each));
+    const body = changed.map(({ version: _, ...row }) => row);
+    await request('PUT /v1/login/groups', { query: { version }, body });
     renew();
     return null;
   };

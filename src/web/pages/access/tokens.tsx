@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { allows } from '../../api/offers.ts';
 import type { Who } from '../../api/session.ts';
 import { useKeptLogin, useWho } from '../../api/session.ts';
 import { Icon } from '../../components/icon.tsx';
@@ -23,7 +24,7 @@ export const roles: Readonly<Record<Role, string>> = {
 export function Tokens() {
   const who = useWho();
   const withKeptLogin = useKeptLogin();
-  const { answer, error, renew } = useLiveQuery('GET /v1/tokens', {}, { concerns: () => false });
+  const { answer, error, renew } = useLiveQuery('GET /v1/tokens', { actions: true }, { concerns: () => false });
   const [isAdding, setAdding] = useState(false);
   const create = async ({ name = '', role, jobs = '', expires = '' }: Values): Promise<{ readonly secret: string }> => {
     const body = {
@@ -37,7 +38,7 @@ export function Tokens() {
     return { secret: made.token };
   };
   const rows = (answer?.body ?? []).map(
-    ({ name, role, jobs, expires_at: ends }): Row => ({
+    ({ name, role, jobs, expires_at: ends, actions }): Row => ({
       name,
       cells: [
         roles[role],
@@ -45,9 +46,9 @@ export function Tokens() {
         ends === null ? 'Never' : <Expiry key="ends" at={ends} />,
       ],
       actions: [
-        name !== who?.name && {
+        allows({ actions }, 'revoke') && {
           verb: 'Revoke',
-          route: 'DELETE /v1/tokens/{token}',
+          route: undefined,
           question: 'All servers will reject this token.',
           run: () => request('DELETE /v1/tokens/{token}', { path: { token: name } }).then(renew),
         },
@@ -70,7 +71,7 @@ export function Tokens() {
       {isAdding && (
         <FormDialog
           title="New token"
-          {...(rows.length === 0 && { about: firstTokenWords })}
+          {...(answer?.body.length === 0 && { about: firstTokenWords })}
           label="Create token"
           fields={[
             { name: 'name', label: 'Name', hint: 'Name of the person or program' },

@@ -30,7 +30,7 @@ export async function takeOver({ id, agents }: FormerCluster): Promise<void> {
 
 /** Names the hosts that run no jobs, because they belong to another cluster. */
 export function TakeOverNotice() {
-  const { nodes, renew } = useRefusingNodes();
+  const { nodes = [], renew } = useRefusingNodes();
   const isAdmin = useMay('POST /v1/clusters/{cluster}/take-over');
   const { attempt, error, isBusy } = useAttempt();
   const [first] = nodes;

@@ -1,6 +1,6 @@
 import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
-import { Offered } from '../../components/action-button.tsx';
+import { allows } from '../../api/offers.ts';
 import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
@@ -125,18 +125,16 @@ function Row({ job, work }: RowProps) {
 function Rerun({ job, work }: RowProps) {
   const listed = work.owed.rows.filter(isOf(job));
   const wholeJob = useAskedFor({ job: listed[0]?.job ?? job });
-  const runs = listed.filter(({ id }) => id !== undefined);
+  const runs = listed.filter((run) => allows(run, 'rerun'));
   if (runs.length === 0) return null;
   const areAllListed = listed.length === listed[0]?.total_of_job;
   return (
-    <Offered job={job} action="rerun">
-      <RerunButton asked={areAllListed ? { runs } : wholeJob} className="button">
-        <span>
-          Rerun<span className="only-reader"> {job}</span>
-          {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
-        </span>
-      </RerunButton>
-    </Offered>
+    <RerunButton asked={areAllListed ? { runs } : wholeJob} className="button">
+      <span>
+        Rerun<span className="only-reader"> {job}</span>
+        {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
+      </span>
+    </RerunButton>
   );
 }
 

@@ -35,8 +35,8 @@ export interface Cluster {
   readonly loads: ReadonlyMap<string, Load>;
   /** The replication state of the servers, as known by the leader. Null if it isn't known yet. */
   readonly log: Servers | null;
-  /** The nodes that belong to another cluster. */
-  readonly refusing: ReadonlySet<string>;
+  /** The nodes that belong to another cluster. Undefined if they aren't known yet. */
+  readonly refusing: ReadonlySet<string> | undefined;
   readonly newestVersion: string;
   /** Whether each row shows the number of jobs that no other node can run. */
   readonly hasSoleJobs: boolean;
@@ -126,7 +126,7 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
           </button>
         </td>
         <td>
-          <NodeState node={node} load={load} isRefusing={cluster.refusing.has(node.Name)} />
+          {cluster.refusing && <NodeState node={node} load={load} isRefusing={cluster.refusing.has(node.Name)} />}
           {isServer(node) && log !== null && <Replication node={node} log={log} />}
         </td>
         <td>
@@ -362,7 +362,9 @@ function DeadNode({ name, since, columns }: DeadProps) {
     <tr className="details">
       <td colSpan={columns}>
         {jobs.length === 0 ? (
-          answer !== undefined && noLossWords(downMs, !answer.headers.has('Carillon-No-Leader'))
+          answer !== undefined &&
+          answer.total <= listedLosses &&
+          noLossWords(downMs, !answer.headers.has('Carillon-No-Leader'))
         ) : (
           <>
             Jobs with lost runs:{' '}

@@ -128,7 +128,8 @@ function Vitals({ member, allow_list: list, onChanged }: ListedNode & { readonly
 }
 
 function MemberState({ member }: { readonly member: Member }) {
-  const isRefusing = useRefusingNodes().nodes.some(({ node }) => node === member.Name);
+  const isRefusing = useRefusingNodes().nodes?.some(({ node }) => node === member.Name);
+  if (isRefusing === undefined) return null;
   const [word, look] = memberState(member, isRefusing);
   return (
     <span className={`state ${look}`}>

@@ -74,7 +74,7 @@ export default function NodesPage() {
     loads,
     log: log.answer?.body ?? null,
     actions: new Map(listedIn(list).map(({ member, actions }) => [member.Name, actions])),
-    refusing: new Set(refusing.nodes.map(({ node }) => node)),
+    refusing: refusing.nodes && new Set(refusing.nodes.map(({ node }) => node)),
     newestVersion: list?.newest_version ?? '',
     hasSoleJobs: mayOperate && servers.length + (list?.totals.agents ?? 0) <= maxAskedNodes,
     mayOperate,

@@ -36,6 +36,9 @@ export function useRenewChannels(): () => void {
 export async function changeDefaultRecipients(
   change: (current: readonly string[]) => readonly string[],
 ): Promise<void> {
-  const { body } = await request('GET /v1/settings');
-  await request('PUT /v1/settings', { body: { default_recipients: [...change(body.default_recipients)] } });
+  const { body } = await request('GET /v1/settings', { query: { versions: true } });
+  await request('PUT /v1/settings', {
+    query: { version: body.versions?.default_recipients ?? '' },
+    body: { default_recipients: [...change(body.default_recipients)] },
+  });
 }

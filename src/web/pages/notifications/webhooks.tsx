@@ -61,7 +61,7 @@ export function useWebhooks() {
     actionsOf,
     error,
     add: { label: 'New channel', route: 'PUT /v1/webhooks/{webhook}' as const, run: () => setStep({ type: 'choose' }) },
-    dialog: step !== null && (
+    dialog: step !== null && (known !== undefined || step.type === 'edit') && (
       <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
     ),
   };
@@ -158,7 +158,7 @@ const nameField = { name: 'name', label: 'Name', hint: 'Lower-case letters, digi
 
 /** A new channel can become a default recipient. This is proposed while there is none. */
 function useDefaultOffer(): SettingField {
-  const isFirst = (useDefaultRecipients() ?? []).length === 0;
+  const isFirst = useDefaultRecipients()?.length === 0;
   return { name: 'isDefault', label: 'Send it the alerts of all jobs that have no recipients', isChecked: isFirst };
 }
 

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { allows } from '../../api/offers.ts';
 import { Progress } from '../../components/progress.tsx';
 import { FormDialog } from '../settings/form-dialog.tsx';
 import type { Row } from '../settings/section.tsx';
@@ -10,7 +11,7 @@ import { Section } from '../settings/section.tsx';
 export function Pools() {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/pools',
-    { versions: true },
+    { versions: true, actions: true },
     { concerns: ({ topic }) => topic === 'execution' || topic === 'job', restMs: 2_000 },
   );
   const [chosen, setChosen] = useState<{
@@ -20,7 +21,7 @@ export function Pools() {
     readonly version?: string | undefined;
   } | null>(null);
   const rows = (answer?.body ?? []).map(
-    ({ name, size, rate = '', jobs, running, waiting, version }): Row => ({
+    ({ name, size, rate = '', jobs, running, waiting, version, actions }): Row => ({
       name,
       cells: [
         size === null ? (
@@ -39,9 +40,9 @@ export function Pools() {
       ],
       actions: [
         { verb: 'Edit', route: 'PUT /v1/pools/{pool}', run: () => setChosen({ name, size, rate, version }) },
-        size !== null && {
+        allows({ actions }, 'remove') && {
           verb: 'Remove',
-          route: 'DELETE /v1/pools/{pool}',
+          route: undefined,
           question: 'Its jobs then run without this limit.',
           run: () => request('DELETE /v1/pools/{pool}', { path: { pool: name } }).then(renew),
         },

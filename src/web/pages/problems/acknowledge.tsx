@@ -2,6 +2,7 @@ import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useContext, useState } from 'react';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
+import type { WithActions } from '../../api/offers.ts';
 import { acknowledgementCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { ActionButton, HeldContext } from '../../components/action-button.tsx';
@@ -16,10 +17,20 @@ function WithLeader({ children }: { readonly children: ReactNode }) {
   return <HeldContext value={isHeld ? "Changes can't be saved without a leader" : null}>{children}</HeldContext>;
 }
 
-export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; readonly onClick: () => void }) => (
+interface ButtonProps {
+  readonly of: WithActions<Cause['actions'][number]> | undefined;
+}
+
+interface AcknowledgeProps extends ButtonProps {
+  readonly about: string;
+  readonly onClick: () => void;
+}
+
+export const AcknowledgeButton = ({ of, about, onClick }: AcknowledgeProps) => (
   <WithLeader>
     <ActionButton
-      route="PUT /v1/problems/{problem}/acknowledgement"
+      of={of}
+      action="acknowledge"
       className="button acknowledge"
       onClick={onClick}
       title="Stop the alerts about this problem while someone is working on it"
@@ -148,7 +159,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
 }
 
 /** Removes the acknowledgement of a problem. */
-export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
+export function UnacknowledgeButton({ of, cause, renew }: ButtonProps & Pick<Props, 'cause' | 'renew'>) {
   const { attempt, error } = useAttempt();
   const path = { problem: cause.id };
   const remove = (): void =>
@@ -156,7 +167,7 @@ export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; r
   return (
     <>
       <Problem error={error} />
-      <ActionButton route="PUT /v1/problems/{problem}/acknowledgement" className="button acknowledge" onClick={remove}>
+      <ActionButton of={of} action="unacknowledge" className="button acknowledge" onClick={remove}>
         Unacknowledge<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>

@@ -2,6 +2,7 @@ import { useQueryClient } from '@tanstack/react-query';
 import { useCallback } from 'react';
 import type { Attention, ProblemAccount, Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
 import { type LiveQuery, type ServerEvent, useLiveQuery } from '../../api/live.ts';
+import { allows } from '../../api/offers.ts';
 import { ownZone } from '../../format/zone.ts';
 import type { Cause } from './words.ts';
 
@@ -78,10 +79,10 @@ export const useProblem = (problem: string): LiveQuery<ProblemAccount> =>
 export const useResolvedProblems = (owner: string): LiveQuery<readonly ResolvedProblem[]> =>
   useLiveQuery('GET /v1/resolved-problems', { owner, timezone: ownZone }, { concerns, restMs: 10_000, pollMs });
 
-/** Returns the problem of a job, unless it has been acknowledged. Large problems and lists don't name all their jobs. */
+/** Returns the problem of a job, if the user can acknowledge it. Large problems and lists don't name all their jobs. */
 export function useProblemOf(job: string): Cause | null {
   const { answer } = useProblemsOf(job);
-  return (job !== '' && answer?.body.causes.find(({ acknowledged }) => acknowledged === null)) || null;
+  return (job !== '' && answer?.body.causes.find((cause) => allows(cause, 'acknowledge'))) || null;
 }
 
 /**

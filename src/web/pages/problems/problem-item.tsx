@@ -186,10 +186,12 @@ function Actions({
   const [action] = solution.actions;
   return (
     <>
-      {cause?.acknowledged === null && (
-        <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => acknowledge(cause)} />
+      {cause !== undefined && (
+        <>
+          <AcknowledgeButton of={cause} about={textOf(titleOf(cause))} onClick={() => acknowledge(cause)} />
+          <UnacknowledgeButton of={cause} cause={cause} renew={renew} />
+        </>
       )}
-      {cause?.acknowledged != null && <UnacknowledgeButton cause={cause} renew={renew} />}
       {action !== undefined && (
         <SolutionButton
           solution={solution}

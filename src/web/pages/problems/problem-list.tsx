@@ -29,13 +29,15 @@ const keyOf = ({ group, cause, job }: AttentionRow): string =>
   [group, cause?.id, cause !== undefined && cause.job_count > 1 ? '' : job].join(' ');
 
 /** Says where the job of a row is that has left its place. */
-function fateOf(gone: AttentionRow, rows: readonly AttentionRow[]): Fate {
+function fateOf(gone: AttentionRow, { rows, groups }: Attention): Fate {
   const isShared = gone.cause !== undefined && gone.cause.job_count > 1;
   const hasSameCause = ({ cause }: AttentionRow): boolean => cause !== undefined && cause.id === gone.cause?.id;
   const successor = rows.find((row) =>
     isShared ? hasSameCause(row) : (row.cause?.jobs ?? [row.job]).includes(gone.job),
   );
-  if (successor === undefined) return 'Resolved';
+  // The job may be in a row that the response leaves out.
+  const hasAllRows = Object.values(groups).reduce((sum, group) => sum + group.rows, 0) === rows.length;
+  if (successor === undefined) return hasAllRows ? 'Resolved' : 'Moved';
   return successor.group === 'acknowledged' && gone.group !== 'acknowledged' ? 'Acknowledged' : 'Moved';
 }
 
@@ -70,7 +72,7 @@ export function ProblemList({ attention, owner, hasOthers, renew, showMore }: Pr
       key={keyOf(row)}
       row={row}
       owner={owner}
-      fate={isGone ? fateOf(row, rows) : null}
+      fate={isGone ? fateOf(row, attention) : null}
       acknowledge={acknowledging.choose}
       renew={renew}
     />

@@ -54,6 +54,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
     actions,
     not_repeated: notDone,
   } = problem;
+  const offers = { actions: problem.offered_actions };
   const all = useAskedFor({ problem: problem.id });
   const knownBlockedRuns = useBlockedRuns(problem);
   const isCounted = knownBlockedRuns !== undefined;
@@ -70,10 +71,8 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
         <h1>{title}</h1>
         {/* The last button is the main one. */}
         <div className="do ends-with-main">
-          {resolvedAt === null && acknowledged === null && (
-            <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
-          )}
-          {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
+          <AcknowledgeButton of={offers} about={title} onClick={() => setAcknowledging(true)} />
+          <UnacknowledgeButton of={offers} cause={problem} renew={renew} />
           {runbooks.length === 1 && runbooks[0] !== undefined && <Runbook url={runbooks[0].runbook} label="Runbook" />}
           {isCounted &&
             solution.actions.map((action) => (
@@ -160,12 +159,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             >
               <ul className="problem-jobs">
                 {byName(jobs).map((one) => (
-                  <AffectedJob
-                    key={one.problem.job}
-                    {...one}
-                    isDone={isDone(one.problem.job, notDone)}
-                    isOfPlans={problem.cause?.code === 'planned_runs'}
-                  />
+                  <AffectedJob key={one.problem.job} {...one} isOfPlans={problem.cause?.code === 'planned_runs'} />
                 ))}
               </ul>
             </Section>
@@ -288,12 +282,6 @@ function missingWorkOf(total: number, blockedRuns: number): string {
   return `${countText(total, 'run was', 'runs were')} not done${blocked}.`;
 }
 
-/** Whether a job has no runs left to repeat. Null if this isn't known, because only some of the runs are named. */
-function isDone(name: string, { total, runs }: ProblemAccount['not_repeated']): boolean | null {
-  if (runs.some(({ job }) => job === name)) return false;
-  return runs.length === total ? true : null;
-}
-
 type Affected = ProblemAccount['jobs'][number];
 
 /** The order of the server changes with each failure. */
@@ -301,16 +289,16 @@ const byName = (jobs: readonly Affected[]): readonly Affected[] =>
   jobs.toSorted((a, b) => (a.problem.job < b.problem.job ? -1 : 1));
 
 /** A job is only green if it works, and if its work was done. */
-function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean | null }) {
+function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { readonly isDone: boolean }) {
   if (how === 'disabled' || how === 'deleted') return <State state="disabled" label={endLabels[how]} />;
-  if (isDone === false) return <State state="notDone" label={`${endLabels[how]}, not done`} />;
-  return <State state={isDone ? 'succeeded' : 'fresh'} label={endLabels[how]} />;
+  if (!isDone) return <State state="notDone" label={`${endLabels[how]}, not done`} />;
+  return <State state="succeeded" label={endLabels[how]} />;
 }
 
 const endLabels = { succeeded: 'Works again', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
 
-function AffectedJob(props: Affected & { readonly isDone: boolean | null; readonly isOfPlans: boolean }) {
-  const { problem, owner, end, failed_execution: failed, isDone, isOfPlans } = props;
+function AffectedJob(props: Affected & { readonly isOfPlans: boolean }) {
+  const { problem, owner, end, failed_execution: failed, is_done: isDone, isOfPlans } = props;
   const { job, state, at, running = false } = problem;
   const attempt = failed ?? (state === 'late' ? undefined : problem.execution);
   const time = end?.at ?? at;

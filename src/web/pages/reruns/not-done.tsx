@@ -1,6 +1,6 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
+import type { NotRepeatedRun, Operations } from '../../../../dist/api-types.d.ts';
 import { everyJob, listedPrefix, selectorOf } from '../../api/job-selection.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { allows } from '../../api/offers.ts';
@@ -15,6 +15,7 @@ import { capital, countText, locale, pairTexts } from '../../format/formats.ts';
 import { jobPath, undonePath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { type StateName, shownRunStates } from '../../format/states.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
 import { DismissButton } from './dismiss.tsx';
 import { type Asked, rerunOrAsk } from './start.ts';
 
@@ -25,6 +26,10 @@ export interface Scope {
   readonly problem?: string;
   /** Only the runs from before a success of their job, or only the others. */
   readonly earlier?: boolean;
+  /** Only the runs of the jobs whose names begin with this text, and that have these tags and metadata. */
+  readonly prefix?: string;
+  readonly tags?: Readonly<Record<string, string>>;
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 /** Number of runs that are listed at first, and number that each click adds. */
@@ -119,17 +124,29 @@ const Setting = ({ job }: { readonly job: string | undefined }) =>
     </FormLink>
   );
 
-/** Returns the label of the button that repeats these runs. Null if none of them can be repeated. */
-export function rerunLabel(list: {
-  readonly runs: readonly NotRepeatedRun[];
-  readonly total: number;
-  readonly repeatable: number;
-}): string | null {
-  if (!list.runs.some((run) => allows(run, 'rerun')) && list.runs.length === list.total) return null;
-  // Only the dialog can explain why fewer runs start than are listed.
-  if (list.repeatable > 0) return list.repeatable === list.total ? `Rerun ${countText(list.total, 'run')}` : 'Rerun…';
-  // The rerun of a blocked run repeats its parents, whose number only the plan knows.
-  return list.runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun')) ? 'Rerun…' : null;
+type List = Operations['GET /v1/not-repeated-runs']['answer'];
+
+interface ListRerunProps {
+  readonly list: List;
+  /** The request that selects the runs of the list. */
+  readonly all: Asked;
+  readonly className: string;
+}
+
+/** Shows the rerun that the server offers for a list. */
+export function RerunOfList({ list: { rerun, total }, all, className }: ListRerunProps) {
+  if (rerun === undefined) return null;
+  const { action, run } = rerun;
+  const labels = {
+    rerun_one: `Rerun ${run && timeOfDay(run.scheduled_at)}`,
+    rerun_all: `Rerun ${countText(total, 'run')}`,
+    rerun_some: 'Rerun…',
+  };
+  return (
+    <RerunButton asked={run === undefined ? all : { runs: [run] }} className={className}>
+      {labels[action]}
+    </RerunButton>
+  );
 }
 
 function Runs(props: Props & { readonly children?: ReactNode }) {
@@ -141,7 +158,7 @@ function Runs(props: Props & { readonly children?: ReactNode }) {
   const { runs, total, jobs, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
-  const label = rerunLabel(answer.body);
+
   const ofJobs = jobs > 1 && blockedRuns === 0 ? ` of ${countText(jobs, 'job')}` : '';
   const counts = countText(total + blockedRuns, 'run') + ofJobs;
   return (
@@ -154,14 +171,8 @@ function Runs(props: Props & { readonly children?: ReactNode }) {
         <h2>{title}</h2>
         <span className="quiet">{counts}</span>
         <span className="push" />
-        {runs.some((run) => allows(run, 'dismiss')) && (
-          <DismissButton asked={asked} count={total} className="button plain" />
-        )}
-        {hasButton && label !== null && (
-          <RerunButton asked={asked} className="button">
-            {label}
-          </RerunButton>
-        )}
+        {allows(answer.body, 'dismiss') && <DismissButton asked={asked} count={total} className="button plain" />}
+        {hasButton && <RerunOfList list={answer.body} all={all} className="button" />}
       </div>
       <ul>
         {runs.map((run) => (

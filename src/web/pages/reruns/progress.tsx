@@ -3,6 +3,7 @@ import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { allows } from '../../api/offers.ts';
 import { usePlan } from '../../api/plans.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Confirm, Consequences } from '../../components/confirm.tsx';
@@ -95,7 +96,7 @@ function WaitingRuns({ id, title }: { readonly id: number; readonly title: strin
     return (await request('GET /v1/reruns/{rerun}', { path, query: { steps: 'none' }, signal })).body;
   });
   return (
-    <Consequences of={rerun} isRefusal={({ state }) => state !== 'running'}>
+    <Consequences of={rerun} isRefusal={(plan) => !allows(plan, 'stop')}>
       {({ state, waiting }) => (
         <p>
           {title}:{' '}

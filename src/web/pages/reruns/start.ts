@@ -115,23 +115,13 @@ export async function start(asked: Asked, plan: Plan, anyway = false): Promise<n
   return rerun?.body.id ?? null;
 }
 
-/**
- * Starts a single run immediately, and returns true. If more would start, including the jobs that follow in a chain,
- * or if it would wait for its hours, or if the plan has notes, or
- * if the user should see the key or the parameters first, this opens the dialog instead.
- */
+/** Starts a single run immediately, and returns true. If the server wants its plan reviewed, this opens the dialog instead. */
 export async function rerunOrAsk(asked: Asked): Promise<boolean> {
   const plan = 'runs' in asked && asked.runs.length === 1 ? await loadPlan(asked) : null;
-  const needsLook =
-    plan?.steps.some(({ key, params = {} }) => key !== undefined || Object.keys(params).length > 0) === true;
-  const isAlone =
-    plan !== null &&
-    !needsLook &&
-    plan.steps.length + newRunsOf(asked).length === 1 &&
-    plan.notes.length === 0 &&
-    plan.hidden_runs === 0 &&
-    !plan.jobs.some(({ follows, opens_at: opensAt }) => follows || opensAt !== undefined);
-  if (isAlone) await start(asked, plan);
-  else dialog.ask(asked);
-  return isAlone;
+  if (plan === null || plan.needs_review) {
+    dialog.ask(asked);
+    return false;
+  }
+  await start(asked, plan);
+  return true;
 }

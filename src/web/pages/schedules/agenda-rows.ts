@@ -72,7 +72,11 @@ export function hoursOf(entries: readonly Entry[], startsMs: readonly number[] =
  */
 const problems: readonly State[] = ['failed', 'partially_failed', 'lost', 'missed', 'skipped'];
 
-export const isProblem = ({ state }: Entry): boolean => problems.includes(state);
+/** Returns the number of runs that have failed or didn't start. */
+export const problemsIn = ({ state, count, failed = 0 }: Entry): number => (problems.includes(state) ? count : failed);
+
+/** Several `mixed` entries can share a minute. Each has one job and one exact time. */
+export const mixedKeyOf = (entry: Entry | undefined): string => `${entry?.jobs[0]?.job} ${entry?.jobs[0]?.at}`;
 
 /** A job that is due hourly or more often. */
 export interface FrequentJob {

@@ -13,8 +13,9 @@ import {
   type Hour,
   hourStart,
   hoursOf,
-  isProblem,
   isUnfinished,
+  mixedKeyOf,
+  problemsIn,
   type Row,
   rowsOf,
 } from './agenda-rows.ts';
@@ -56,7 +57,7 @@ export const Agenda = memo(function Agenda({ nowMs, earlier, later, view, change
   const frequentRuns = frequent.reduce((sum, { runs }) => sum + runs, 0);
   const hasFrequentRow = isFolded && frequent.length > 0;
   const finished = [...earlier, ...later].filter((entry) => !isUnfinished(entry));
-  const anyJob = (finished.find(isProblem) ?? later[0] ?? earlier[0])?.jobs[0]?.job;
+  const anyJob = (finished.find((entry) => problemsIn(entry) > 0) ?? later[0] ?? earlier[0])?.jobs[0]?.job;
   return (
     <div className="card flush agenda" style={axisStyle(nowMs)}>
       <DayHead nowMs={nowMs} entries={others} frequentRuns={frequentRuns} />
@@ -124,7 +125,7 @@ const pastRows = 4;
 
 function EarlierRuns({ entries }: { readonly entries: readonly Entry[] }) {
   if (entries.length === 0) return null;
-  const problems = countRuns(entries.filter(isProblem));
+  const problems = entries.reduce((sum, entry) => sum + problemsIn(entry), 0);
   return (
     <span>
       {runWords(countRuns(entries))} earlier today{problems > 0 && `, of which ${problems} failed or didn't start`}
@@ -186,5 +187,5 @@ const keyOf = (row: Row): string =>
   row.type === 'run'
     ? `${row.atMs} ${row.state} ${row.item.job} ${row.item.key} ${row.item.execution} ${row.item.scheduled_at}`
     : row.type === 'group'
-      ? `${row.atMs} ${row.state} ${row.reason}`
+      ? `${row.atMs} ${row.state} ${row.reason} ${row.state === 'mixed' ? mixedKeyOf(row.entries[0]) : ''}`
       : `${row.type} ${row.type === 'now' ? '' : row.atMs}`;

@@ -49,7 +49,8 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
   const { jobs, setJobs, move, setMove, plan, isCurrent } = planning;
   const [applied, setApplied] = useState<BulkChange | null>(null);
   const { attempt, error, isBusy } = useAttempt();
-  const listed = useJobs(period);
+  const due = useJobs(period);
+  const listed = due ?? [];
   const moved = plan?.moves.length ?? 0;
   const finish = (change: Promise<BulkChange>): void =>
     attempt(async () => {
@@ -106,7 +107,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
         </div>
         <Problem error={error} />
         {listed.length === 0 ? (
-          <p className="quiet">No jobs are due in this period</p>
+          due !== undefined && <p className="quiet">No jobs are due in this period</p>
         ) : (
           <table className="plan-jobs">
             <thead>
@@ -149,12 +150,12 @@ export function peakHour({ peak: { at }, from }: Load): Period {
   return { fromMs: startMs, toMs: startMs + hourMs };
 }
 
-function useJobs(period: Period): readonly LoadedJob[] {
+function useJobs(period: Period): readonly LoadedJob[] | undefined {
   const { answer } = useLiveQuery('GET /v1/forecast/jobs', periodOf(period.fromMs, period.toMs), {
     concerns: ({ topic }) => topic === 'job',
     restMs: 5_000,
   });
-  return answer?.body ?? [];
+  return answer?.body;
 }
 
 type Planning = ReturnType<typeof usePlanning>;

@@ -18,7 +18,7 @@ import { shownRunStates } from '../../format/states.ts';
 import { clockWords, timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
 import { zoneLabel } from '../../format/zone.ts';
-import { type Entry, type FrequentJob, type Item, periodOf, type Row } from './agenda-rows.ts';
+import { type Entry, type FrequentJob, type Item, mixedKeyOf, periodOf, type Row } from './agenda-rows.ts';
 import { Lane } from './day-axis.tsx';
 
 const minuteMs = 60_000;
@@ -29,6 +29,7 @@ type RunStateName = Entry['state'];
 const endWords: Readonly<Record<RunStateName, string>> = {
   succeeded: '',
   upcoming: '',
+  mixed: '',
   failed: ' failed',
   partially_failed: ' partly failed',
   lost: ' lost',
@@ -168,6 +169,7 @@ function Run({ state, reason, item, time, startMs }: RunProps) {
 
 function RunState({ state, isPaused }: { readonly state: RunStateName; readonly isPaused: boolean }) {
   if (isPaused) return <State state="paused" iconOnly />;
+  if (state === 'mixed') return <State state="partly" iconOnly />;
   return state === 'upcoming' ? null : <State state={shownRunStates[state]} iconOnly />;
 }
 
@@ -243,7 +245,8 @@ const SteadyLane = ({ words }: { readonly words: string }) => (
 );
 
 function tookOf(state: RunStateName, { duration_ms: tookMs, usual_ms: usualMs }: Item): string {
-  if (state !== 'upcoming' && tookMs !== undefined) return shownRun({ state, duration_ms: tookMs }).took;
+  if (state !== 'upcoming' && state !== 'mixed' && tookMs !== undefined)
+    return shownRun({ state, duration_ms: tookMs }).took;
   return usualMs === undefined ? '' : roughly(usualMs);
 }
 
@@ -251,19 +254,48 @@ type GroupRow = Extract<Row, { type: 'group' }>;
 
 const namedJobs = 4;
 
+const nameOf = ({ job, key }: Item): string => (key === undefined ? job : `${job} ${key}`);
+
+/** Names the first of `total` jobs or runs. */
+function namesWords(names: readonly string[], total: number): string {
+  const shown = names.slice(0, total <= namedJobs ? namedJobs : namedJobs - 1);
+  const others = total - shown.length;
+  return `${shown.join(', ')}${others > 0 && shown.length > 0 ? ` and ${others.toLocaleString(locale)} more` : ''}`;
+}
+
+function wordsOfGroup({ state, count, entries, reason }: GroupRow) {
+  const items = entries.flatMap(({ jobs }) => jobs);
+  const hasKeys = items.some(({ key }) => key !== undefined);
+  const jobs = [...new Set(items.map(nameOf))];
+  // Long lists of jobs are only loaded when the user opens the group.
+  const total = items.length === count ? jobs.length : count;
+  const isDistinct = jobs.length === count;
+  const noun = !hasKeys && (isDistinct || (entries.length === 1 && jobs.length === items.length)) ? 'job' : 'run';
+  return {
+    title: `${countText(count, noun)}${endWords[state]}`,
+    note: `${reason === '' ? '' : `${reason}: `}${namesWords(jobs, total)}`,
+  };
+}
+
+/** Only names the failures that no rerun has repaired. The server lists them first. */
+function wordsOfMixed({ count, failed = 0, repaired = 0, jobs }: Entry) {
+  const open = failed - repaired;
+  const sentences = [
+    open > 0 && `Failed: ${namesWords(jobs.slice(0, open).map(nameOf), open)}`,
+    repaired > 0 && `${repaired.toLocaleString(locale)} succeeded on rerun`,
+  ];
+  return {
+    title: `${countText(count, 'run')}, ${failed.toLocaleString(locale)} failed`,
+    note: sentences.filter(Boolean).join('. '),
+  };
+}
+
 /** Runs with the same state. The list of all runs is loaded when the user opens it. */
 function Group({ row, context }: { readonly row: GroupRow; readonly context: RowContext }) {
   const [isOpen, setOpen] = useState(false);
-  const { state, count, entries, atMs, reason } = row;
-  const names = entries.flatMap(({ jobs }) => jobs.map(({ job, key }) => (key === undefined ? job : `${job} ${key}`)));
-  const hasKeys = entries.some(({ jobs }) => jobs.some(({ key }) => key !== undefined));
-  const jobs = [...new Set(names)];
-  // Long lists of jobs are only loaded when the user opens the group.
-  const total = names.length === count ? jobs.length : count;
-  const isDistinct = jobs.length === count;
-  const shown = jobs.slice(0, total <= namedJobs ? namedJobs : namedJobs - 1);
-  const others = total - shown.length;
-  const noun = !hasKeys && (isDistinct || (entries.length === 1 && jobs.length === names.length)) ? 'jobs' : 'runs';
+  const { state, entries, atMs } = row;
+  const [first] = entries;
+  const { title, note } = state === 'mixed' && first !== undefined ? wordsOfMixed(first) : wordsOfGroup(row);
   return (
     <li className="run-group">
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -271,15 +303,10 @@ function Group({ row, context }: { readonly row: GroupRow; readonly context: Row
           <time>{clockWords(atMs)}</time>
           <span className="what">
             <RunState state={state} isPaused={false} />
-            <b className="one-line">
-              {count.toLocaleString(locale)} {count === 1 ? noun.slice(0, -1) : noun}
-              {endWords[state]}
-            </b>
+            <b className="one-line">{title}</b>
           </span>
           <span className="one-line quiet note">
-            {reason !== '' && `${reason}: `}
-            {shown.join(', ')}
-            {others > 0 && shown.length > 0 && ` and ${others.toLocaleString(locale)} more`}
+            {note}
             <Icon name="right" />
           </span>
           <Lane startMs={context.startMs} atMs={atMs} lengthMs={0} label="" />
@@ -302,14 +329,16 @@ function GroupRuns({
 }) {
   const known = entries.flatMap(({ jobs }) => jobs);
   const times = entries.map(({ at }) => Date.parse(at));
+  const mixedKey = state === 'mixed' ? mixedKeyOf(entries[0]) : null;
   const period = periodOf(Math.min(...times), Math.max(...times) + minuteMs);
   const { data: items = known, error } = useQuery({
-    queryKey: ['agenda group', period, state, reason, query],
+    queryKey: ['agenda group', period, state, reason, query, mixedKey],
     enabled: known.length < count,
     queryFn: async ({ signal }) => {
       const { body } = await request('GET /v1/agenda', { query: { ...query, ...period, jobs: listedRuns }, signal });
       return body.entries
         .filter((entry) => entry.state === state && reasonWords(entry) === reason)
+        .filter((entry) => mixedKey === null || mixedKeyOf(entry) === mixedKey)
         .flatMap(({ jobs }) => jobs);
     },
     gcTime: 0,
@@ -320,7 +349,7 @@ function GroupRuns({
       {[...items.entries()].map(([position, item]) => (
         <Run
           key={`${item.job} ${position}`}
-          state={state}
+          state={item.result ?? state}
           reason={reason}
           item={item}
           startMs={startMs}

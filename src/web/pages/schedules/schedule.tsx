@@ -139,7 +139,7 @@ function DueRuns() {
         </Notice>
       )}
       {earlier?.incomplete === true && <Notice>Some earlier runs are missing, because too many jobs have run.</Notice>}
-      {today === undefined || tomorrow === undefined ? (
+      {today === undefined || tomorrow === undefined || (hourMs > todayMs && earlier === undefined) ? (
         error === null && <Loading />
       ) : (
         <Agenda

@@ -63,7 +63,7 @@ const recommended: Values = { clock_change: 'once', catchup_window: 'half_interv
 
 /** The time zone of the cluster, and what applies to jobs that don't say otherwise. */
 export function ClusterDefaults() {
-  const { answer, error } = useLiveQuery('GET /v1/settings', {}, { concerns: () => false });
+  const { answer, error } = useLiveQuery('GET /v1/settings', { versions: true }, { concerns: () => false });
   return (
     <Part id="cluster" title="Cluster" about="Defaults for jobs that don't set their own." action={null}>
       {answer !== undefined && <DefaultsForm stored={answer.body} />}
@@ -83,7 +83,11 @@ function DefaultsForm({ stored }: { readonly stored: Settings }) {
   const save = async (): Promise<void> => {
     try {
       // The API accepts one setting in each request.
-      for (const { key } of changed) await request('PUT /v1/settings', { body: { [key]: shownValue(key) } });
+      for (const { key } of changed)
+        await request('PUT /v1/settings', {
+          query: { version: stored.versions?.[key] ?? '' },
+          body: { [key]: shownValue(key) },
+        });
     } finally {
       await client.invalidateQueries();
     }

@@ -86,14 +86,14 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
       <div className="do">
         {bulk?.complete === false && <span className="quiet">In progress</span>}
         {rerun !== undefined && <StopRerun rerun={rerun} title={title} renew={renew} />}
-        {version?.isCurrent === true && <State state="succeeded" label="Current" />}
-        {version?.isCurrent === false && entry.restorable && (
+        {entry.is_current && <State state="succeeded" label="Current" />}
+        {version !== undefined && entry.restorable && (
           <ActionButton route="POST /v1/jobs" className="button" onClick={restore}>
             Restore<span className="only-reader"> the definition of {when}</span>
           </ActionButton>
         )}
         {undone === true && <span className="quiet">Undone</span>}
-        {undoable === true && (version === undefined || change?.type !== 'deleted') && (
+        {undoable === true && (
           <ActionButton
             route="POST /v1/jobs"
             className="button"

@@ -18,7 +18,7 @@ import { isAttempt, lastAttemptsOf } from '../../jobs/job/runs.tsx';
 /** A definition that a job has had. */
 export interface Version {
   readonly change: JobChange;
-  readonly isCurrent: boolean;
+
   /** The runs between this change and the next one, each with its last attempt. Undefined until they have arrived. */
   readonly runs: readonly RecentExecution[] | undefined;
 }
@@ -43,7 +43,7 @@ export function useVersions(job: string): readonly Version[] {
     const toMs = index === 0 ? Number.POSITIVE_INFINITY : Date.parse(changes[index - 1]?.at ?? '');
     return {
       change,
-      isCurrent: index === 0 && exists,
+
       runs: runs?.filter(({ started_at: at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),
     };
   });

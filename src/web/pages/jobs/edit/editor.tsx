@@ -12,7 +12,7 @@ import { countText } from '../../../format/formats.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { LeaveGuard } from '../../../layout/leave-guard.tsx';
 import { Conflict } from './conflict.tsx';
-import { changes, type Draft, isHeartbeat, textAt } from './draft.ts';
+import { changes, type Draft, textAt } from './draft.ts';
 import { reveal } from './folded.tsx';
 import { FormView } from './form-view.tsx';
 import type { Mistake } from './gaps.ts';
@@ -44,7 +44,7 @@ export function Editor({ before, version, start, original, isApplied = false }: 
   const name = textAt(start, 'name');
   useTitle(isNew ? 'New job' : `Edit ${name}`);
   const [, navigate] = useLocation();
-  const { draft, replace, aside, restore, form, mistakes, check, showAll } = useForm(start, isNew, query);
+  const { draft, replace, aside, restore, form, mistakes, offers, check, showAll } = useForm(start, isNew, query);
   const [view, setView] = useState<'form' | 'yaml'>('form');
   /** The text that the user has typed into the YAML view, if it is invalid. Otherwise null. */
   const [json, setJson] = useState<string | null>(null);
@@ -154,16 +154,21 @@ export function Editor({ before, version, start, original, isApplied = false }: 
       {questioned !== null && <ConfirmMoreRuns rehearsal={questioned} onConfirm={() => save(draft)} onClose={close} />}
       <NextLine draft={draft} />
       <div className="save-bar">
-        <Verdict form={form} mistakes={current} refused={refused} isBroken={isBroken} problem={problem} />
+        <Verdict
+          form={form}
+          mistakes={current}
+          refused={refused}
+          isBroken={isBroken}
+          isChecked={offers !== undefined}
+          problem={problem}
+        />
         <span className="push" />
         <button className="button plain" type="button" onClick={() => navigate(back)}>
           Cancel
         </button>
-        {!isHeartbeat(draft) && (
-          <ActionButton route="POST /v1/jobs" className="button" disabled={isSaving} onClick={() => submit(true)}>
-            Save and run
-          </ActionButton>
-        )}
+        <ActionButton of={offers} action="run" className="button" disabled={isSaving} onClick={() => submit(true)}>
+          Save and run
+        </ActionButton>
         <ActionButton
           route="POST /v1/jobs"
           className="button main"
@@ -190,12 +195,14 @@ interface VerdictProps {
   /** Those of `mistakes` that the YAML view shows. */
   readonly refused: readonly Mistake[];
   readonly isBroken: boolean;
+  /** Whether the server has checked the input. */
+  readonly isChecked: boolean;
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
 }
 
 /** Shows errors that don't belong to a single field or, if there are none, the number of errors or warnings. */
-function Verdict({ form, mistakes, refused, isBroken, problem }: VerdictProps) {
+function Verdict({ form, mistakes, refused, isBroken, isChecked, problem }: VerdictProps) {
   const general = problem === null ? form.errorAt('') : `Not saved: ${problem}`;
   const shown = mistakes
     .map((one) => (refused.includes(one) ? one.keyMessage : null) ?? form.errorAt(one.path ?? ''))
@@ -214,7 +221,7 @@ function Verdict({ form, mistakes, refused, isBroken, problem }: VerdictProps) {
     );
   }
   if (count === 0 && general === null)
-    return <span className="quiet">{mistakes.length === 0 ? 'Valid' : 'Incomplete'}</span>;
+    return <span className="quiet">{mistakes.length > 0 ? 'Incomplete' : isChecked && 'Valid'}</span>;
   // If there is a single error, its message is repeated here, because it may be truncated next to a narrow field.
   const detail = count === 1 && shown[0] !== undefined ? `: ${shown[0]}` : '';
   return (

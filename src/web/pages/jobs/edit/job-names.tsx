@@ -16,16 +16,16 @@ export function JobNames({ field, form }: { readonly field: Field; readonly form
 
 /** A field for a pool name. It suggests existing pools and displays the limit. */
 export function PoolName({ form }: { readonly form: FormState }) {
-  const { data = [] } = useQuery({
+  const { data } = useQuery({
     queryKey: ['pools'],
     queryFn: async ({ signal }) => (await request('GET /v1/pools', { signal })).body,
     gcTime: 10_000,
   });
   const name = textAt(form.draft, poolField.path);
-  const size = data.find((pool) => pool.name === name)?.size ?? null;
+  const size = data?.find((pool) => pool.name === name)?.size ?? null;
   return (
-    <FieldView field={poolField} form={form} suggestions={data.map((pool) => pool.name)}>
-      {name !== '' && (
+    <FieldView field={poolField} form={form} suggestions={data?.map((pool) => pool.name) ?? []}>
+      {name !== '' && data !== undefined && (
         <p className="quiet">
           {size === null ? (
             <>

@@ -108,11 +108,11 @@ function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => vo
   const { items, label, onAdd, placeholder, suggestions, onType, complete, path, close } = props;
   const id = useId();
   const [text, setText] = useState('');
-  const isDone = useRef(false);
+  const isFinished = useRef(false);
   const finish = (hasFocus: boolean, value: string): void => {
     // When the field is removed from the page, it loses the focus, which calls this function a second time.
-    if (isDone.current) return;
-    isDone.current = true;
+    if (isFinished.current) return;
+    isFinished.current = true;
     if (value !== '') onAdd(value);
     onType?.('');
     close(hasFocus);

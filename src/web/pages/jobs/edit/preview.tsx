@@ -146,7 +146,7 @@ function Neighbour({ name, job }: { readonly name: string; readonly job: GraphJo
   const ends = job?.expected?.endsMs;
   return (
     <div className="node">
-      <State state={job?.state ?? 'fresh'} iconOnly />
+      {job !== undefined && <State state={job.state} iconOnly />}
       <span className="one-line">{name}</span>
       <span className="push" />
       <span className="quiet">

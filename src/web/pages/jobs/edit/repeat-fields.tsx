@@ -282,7 +282,7 @@ export function Zone({ form }: { readonly form: FormState }) {
 /** A field for the calendars whose days the job skips. */
 export function Except({ form }: { readonly form: FormState }) {
   const path = 'calendars.except';
-  const known = useCalendars().map(({ name }) => name);
+  const known = useCalendars()?.map(({ name }) => name);
   const value = valueAt(form.draft, path);
   const names = Array.isArray(value) ? value.map(String) : [];
   const error = form.errorAt(path);
@@ -298,8 +298,8 @@ export function Except({ form }: { readonly form: FormState }) {
           items={names}
           onRemove={(name) => set(names.filter((one) => one !== name))}
           label="Add calendar"
-          suggestions={known}
-          placeholder={known[0] ?? 'No calendars yet'}
+          suggestions={known ?? []}
+          placeholder={known === undefined ? '' : (known[0] ?? 'No calendars yet')}
           onAdd={(name) => set([...new Set([...names, name])])}
           error={error}
         />

@@ -6,6 +6,7 @@ import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.t
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { inShortSpelling, withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
+import type { WithActions } from '../../../api/offers.ts';
 import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
@@ -55,6 +56,8 @@ interface Form {
   readonly restore: (draft: Draft, aside: Aside) => void;
   readonly form: JobForm;
   readonly mistakes: readonly Mistake[];
+  /** What the server would offer for the saved job. Undefined until it has checked the input. */
+  readonly offers: WithActions<string> | undefined;
   /** Validates the current input immediately. `mistakes` is only updated after a short delay. */
   readonly check: () => Promise<readonly Mistake[]>;
   /** Displays the errors of all fields, including those that the user hasn't visited. */
@@ -78,7 +81,8 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     () => (isBodyEdited ? withJsonContentType(draft, draft.executor_config, true).job : draft),
     [draft, isBodyEdited],
   );
-  const answer = useCheck(completed, isNew, query);
+  const offers = useCheck(completed, isNew, query);
+  const answer = offers ?? nothingFound;
   const chainNotes = (answer.notes ?? []).map((text) => ({ field: 'schedule', text: inWordsOfForm(text) }));
   const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
   const mistakes = withGaps(answer.mistakes, gaps, kind);
@@ -133,7 +137,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     setRestored(true);
     replace(next);
   };
-  return { draft: completed, replace, aside, restore, form, mistakes, check, showAll: () => setAllShown(true) };
+  return { draft: completed, replace, aside, restore, form, mistakes, offers, check, showAll: () => setAllShown(true) };
 }
 
 /** Adds errors about missing settings to those from the server. Each field has at most one error. */
@@ -145,7 +149,7 @@ function withGaps(mistakes: readonly Mistake[], gaps: readonly Mistake[], kind: 
   return [...gaps, ...mistakes.filter(({ path }) => !known.has(path))];
 }
 
-interface Check {
+interface Check extends WithActions<string> {
   /** Remarks about the job's chain, such as the next pair of a join. */
   readonly notes?: readonly string[];
   readonly mistakes: readonly Mistake[];
@@ -154,14 +158,14 @@ interface Check {
 
 const nothingFound: Check = { mistakes: [], warnings: [] };
 
-/** Checks whether the server would accept the job. */
-function useCheck(draft: Draft, isNew: boolean, query: SavingQuery): Check {
+/** Checks whether the server would accept the job. Undefined until it has responded. */
+function useCheck(draft: Draft, isNew: boolean, query: SavingQuery): Check | undefined {
   const { data } = useQuery({
     ...checkOf(useDebounced(draft), isNew, query),
     gcTime: 0,
     placeholderData: (before: Check | undefined) => before,
   });
-  return data ?? nothingFound;
+  return data;
 }
 
 const checkOf = (draft: Draft, isNew: boolean, query: SavingQuery) =>
@@ -190,7 +194,9 @@ async function checked(draft: Draft, query: SavingQuery, signal: AbortSignal): P
   for (let checks = 0; checks < mostMistakes; checks += 1) {
     const { mistake, ...remarks } = await checkedOnce(copy, query, signal);
     if (mistake === null)
-      return mistakes.every(({ path }) => path === 'name') ? { mistakes, ...remarks } : { mistakes, warnings: [] };
+      return mistakes.every(({ path }) => path === 'name')
+        ? { mistakes, ...remarks }
+        : { mistakes, warnings: [], actions: remarks.actions };
     const isKnown = mistakes.some(({ path }) => path === mistake.path);
     if (!isKnown) mistakes.push(mistake);
     if (mistake.path === null || mistake.isForbidden === true) break;
@@ -222,7 +228,12 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
       return { text: textOfHeader(text), field, secret: secret && textOfHeader(secret) };
     });
     const notes: readonly string[] = JSON.parse(headers.get('Carillon-Notes') ?? '[]');
-    return { mistake: null, warnings, notes: notes.map(textOfHeader) };
+    return {
+      mistake: null,
+      warnings,
+      notes: notes.map(textOfHeader),
+      actions: headers.get('Carillon-Actions')?.split(','),
+    };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return { mistake: mistakeOf(error, draft), warnings: [] };

@@ -80,10 +80,10 @@ export const mergeWithStored = async (job: string, base: Draft, edited: Draft, v
 /** Returns null if the stored job has another version. A new job has none. */
 async function saveUnlessChanged(draft: Draft, query: SavingQuery, version: string | undefined): Promise<Job | null> {
   try {
-    return (await request('POST /v1/jobs', { query: { ...query, ...(version && { version }) }, body: bodyOf(draft) }))
+    return (await request('POST /v1/jobs', { query: { ...query, version: version ?? 'none' }, body: bodyOf(draft) }))
       .body;
   } catch (error) {
-    if (codeOf(error) === 'job_changed') return null;
+    if (version !== undefined && codeOf(error) === 'job_changed') return null;
     throw error;
   }
 }

@@ -19,14 +19,13 @@ type PlannedJob = NonNullable<Line['job']>;
 /** For each line that was tried: why its job wasn't created, or null if it was. */
 type Results = ReadonlyMap<number, string | null>;
 
-/** Saving would replace a job that somebody has created since the preview, so the name is checked again. */
-async function createJob({ name, json }: PlannedJob, isDisabled: boolean): Promise<void> {
-  const isTaken = await request('GET /v1/jobs/{job}', { path: { job: name }, query: { consistent: true } }).then(
-    () => true,
-    (error: unknown) => (codeOf(error) === 'job_not_found' ? false : Promise.reject(error)),
-  );
-  if (isTaken) throw new Error('a job with this name was created after the preview. Click Preview again');
-  await request('POST /v1/jobs', { body: { ...JSON.parse(json), disabled: isDisabled } });
+async function createJob({ json }: PlannedJob, isDisabled: boolean): Promise<void> {
+  try {
+    await request('POST /v1/jobs', { query: { version: 'none' }, body: { ...JSON.parse(json), disabled: isDisabled } });
+  } catch (error) {
+    if (codeOf(error) !== 'job_changed') throw error;
+    throw new Error('a job with this name was created after the preview. Click Preview again');
+  }
 }
 
 /** Shows what becomes of each line, and creates the jobs that the user has selected. */

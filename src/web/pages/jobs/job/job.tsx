@@ -373,7 +373,7 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
   return (
     <Notice
       title={`The schedule is paused${where} after ${countText(failures, 'failure')} in a row.`}
-      {...(allows(job, 'edit') ? { action: { label: 'Resume', run: resume } } : {})}
+      {...(allows(job, 'resume') ? { action: { label: 'Resume', run: resume } } : {})}
     >
       {error ?? 'It also resumes when a manual run succeeds.'}
     </Notice>

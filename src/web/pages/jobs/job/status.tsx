@@ -59,9 +59,9 @@ export function Status(props: Props) {
   const { state, title, details, cause } = useHeadline(props);
   const mayRerunNodes = allows(nodes, 'rerun_failed_nodes');
   const tone = cause?.acknowledged ? '' : (tones[state] ?? '');
-  const isOwed = job.undone_due_time !== undefined || (undone !== undefined && undone.total + undone.earlier > 0);
+
   const hasTrouble = cause !== undefined || nodes?.trouble !== undefined || latest?.next_attempt !== undefined;
-  if (tone === '' && !isOwed && !hasTrouble) return children;
+  if (tone === '' && job.not_repeated === undefined && !hasTrouble) return children;
   return (
     <>
       <section className={`job-status ${tone}`} aria-label="Status">
@@ -79,7 +79,7 @@ export function Status(props: Props) {
         <div className="do">
           {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
           {nodes && <RerunFailing nodes={nodes} />}
-          {!mayRerunNodes && undone && <Repair job={job} undone={undone} />}
+          {!mayRerunNodes && undone && <Repair job={job.name} undone={undone} />}
         </div>
         {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}
       </section>
@@ -148,11 +148,8 @@ function ProblemActions({ cause, runbook }: { readonly cause: Cause; readonly ru
   const [isAcknowledging, setAcknowledging] = useState(false);
   return (
     <>
-      {cause.acknowledged === null ? (
-        <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => setAcknowledging(true)} />
-      ) : (
-        <UnacknowledgeButton cause={cause} renew={renew} />
-      )}
+      <AcknowledgeButton of={cause} about={textOf(titleOf(cause))} onClick={() => setAcknowledging(true)} />
+      <UnacknowledgeButton of={cause} cause={cause} renew={renew} />
       {isWebPage(runbook) && (
         <a className="button" href={runbook} target="_blank" rel="noreferrer">
           <Icon name="link" />

@@ -49,7 +49,9 @@ export function Empty() {
             <button
               className="button"
               type="button"
-              onClick={() => create(() => request('POST /v1/jobs', { body: { ...hello, name } }))}
+              onClick={() =>
+                create(() => request('POST /v1/jobs', { query: { version: 'none' }, body: { ...hello, name } }))
+              }
             >
               <Icon name="run" />
               Create {name}

@@ -89,7 +89,7 @@ function OpenedMenu(props: Props) {
         <MenuItem className="menu-item" onClick={() => navigate(activityPath(name))}>
           Activity
         </MenuItem>
-        {item('rename', 'Duplicate', () => navigate(`/new?from=${encodeURIComponent(name)}`))}
+        {item('duplicate', 'Duplicate', () => navigate(`/new?from=${encodeURIComponent(name)}`))}
         {item('rename', 'Rename…', onRename)}
         {allows(job, 'delete') && <MenuSeparator className="menu-line" />}
         {item('pause', 'Pause…', onPause)}

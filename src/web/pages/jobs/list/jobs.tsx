@@ -1,7 +1,7 @@
 import { lazy, Suspense, startTransition, useCallback, useMemo, useRef, useState } from 'react';
 import { Link } from 'wouter';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
-import { everyJob, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
+import { everyJob, type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { allows, useMay } from '../../../api/offers.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
@@ -16,7 +16,7 @@ import { BrokenChannels } from '../../notifications/undelivered.tsx';
 import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { useAttentionCounts } from '../../problems/count.tsx';
-import { RerunButton } from '../../reruns/not-done.tsx';
+import { RerunButton, useNotDone } from '../../reruns/not-done.tsx';
 import { dialog } from '../../reruns/start.ts';
 import { ConfirmDeletion } from './confirm-deletion.tsx';
 import { Empty } from './empty.tsx';
@@ -58,7 +58,7 @@ export function Jobs() {
    * of the names of all jobs.
    */
   const everySelected = selection.isWholeList && !listed.isPrevious ? selectionOf(filter) : null;
-  const notDone = filter.work === 'not_repeated' && total !== 0 ? selectionOf({ ...filter, work: null }) : null;
+  const notDone = filter.work === 'not_repeated' ? selectionOf({ ...filter, work: null }) : null;
   const prefix = listedPrefix(useWho());
   const mayChange = useMay('POST /v1/bulk-changes/preview') === true;
   const mayRun = useMay('POST /v1/bulk-changes') === true;
@@ -109,11 +109,7 @@ export function Jobs() {
         <h1>Jobs</h1>
         <span className="quiet">{total?.toLocaleString(locale)}</span>
         <span className="push" />
-        {notDone !== null && (
-          <RerunButton asked={{ selector: selectorOf(listedOnly(notDone, prefix)) }} className="button">
-            Rerun all…
-          </RerunButton>
-        )}
+        {notDone !== null && <RerunAll selection={listedOnly(notDone, prefix)} />}
         <ActivityLink />
         <NotDoneLink owner={filter.owner} />
         <FormLink className="button only-wide" href="/import">
@@ -187,6 +183,19 @@ export function Jobs() {
         />
       )}
     </>
+  );
+}
+
+/** Repeats the runs of the listed jobs that are not done. */
+function RerunAll({ selection }: { readonly selection: JobSelection }) {
+  const selector = selectorOf(selection);
+  const { jobs: prefix = '', owner = '', tags = {}, metadata = {} } = selector;
+  const { answer, isPrevious } = useNotDone({ prefix, owner, tags, metadata }, 0);
+  if (isPrevious || answer?.body.rerun === undefined) return null;
+  return (
+    <RerunButton asked={{ selector }} className="button">
+      Rerun all…
+    </RerunButton>
   );
 }
 

@@ -139,10 +139,12 @@ function Actions({ selection, total, start, stop, pause, hasOtherStop }: Actions
           Stop…
         </ActionButton>
       )}
-      <ActionButton route="POST /v1/schedule-pauses" className="button" onClick={pause}>
-        <Icon name="paused" />
-        Pause…
-      </ActionButton>
+      {offers('pause') && (
+        <ActionButton route="POST /v1/schedule-pauses" className="button" onClick={pause}>
+          <Icon name="paused" />
+          Pause…
+        </ActionButton>
+      )}
       {others.map(({ kind, label, icon }) => (
         <button
           key={kind}

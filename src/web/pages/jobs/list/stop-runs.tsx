@@ -4,7 +4,7 @@ import { type ActiveRun, jobWords, type StartedRuns, startedIn } from '../../../
 import { messageOf } from '../../../api/client.ts';
 import { allows } from '../../../api/offers.ts';
 import { usePlan } from '../../../api/plans.ts';
-import { loadActiveRuns, type StopResult, stopRuns, useActiveCount } from '../../../api/stop-runs.ts';
+import { loadActiveRuns, type StopResult, stopRuns, useActiveRuns } from '../../../api/stop-runs.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { JobNames } from '../../../components/job-names.tsx';
@@ -29,18 +29,21 @@ interface StartedProps {
 /** Shows how many of the runs that the user has started together have ended, and offers to stop the others. */
 export function StartedProgress({ started, stop }: StartedProps) {
   const { jobs, total } = started;
-  const active = useActiveCount(started);
+  const active = useActiveRuns(started);
   return (
     <>
       <span role="status">
-        {active !== null && `${Math.max(0, total - active).toLocaleString(locale)} of `}
+        {active !== null && `${Math.max(0, total - active.length).toLocaleString(locale)} of `}
         {countText(total, 'run')} {active === null ? 'started' : 'finished'}
       </span>
-      {active !== 0 && (
-        <ActionButton route="POST /v1/bulk-changes" className="button" onClick={() => stop({ jobs, started })}>
-          Stop…
-        </ActionButton>
-      )}
+      <ActionButton
+        of={active?.find((run) => allows(run, 'stop'))}
+        action="stop"
+        className="button"
+        onClick={() => stop({ jobs, started })}
+      >
+        Stop…
+      </ActionButton>
     </>
   );
 }

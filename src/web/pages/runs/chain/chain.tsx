@@ -24,7 +24,7 @@ import { ChosenJob } from './chosen-job.tsx';
 import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
-import type { Neighbour } from './rows.ts';
+import { type Neighbour, statesOf } from './rows.ts';
 import { ChainViews } from './views.tsx';
 
 /** Shows which jobs run after which, and how one run of this chain went. */
@@ -73,13 +73,14 @@ function Chain({ name }: { readonly name: string }) {
   );
   const { chain, neighbours = [] } = answer?.body ?? {};
   const failed = chain?.not_repeated ?? [];
-  const repeatable = failed.filter((run) => allows(run, 'rerun'));
+  const offered = failed.filter((run) => allows(run, 'rerun'));
   const problems = useProblemsOf(failed[0]?.job ?? '');
   const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
-  const at = neighbours.findIndex(({ selected }) => selected);
-  const states = neighbours[at]?.states ?? {};
+  const at = neighbours.findIndex((one) => one.selected);
+  const selected = neighbours[at];
+  const states = selected === undefined ? {} : statesOf(selected);
   const wanted = search.trim().toLowerCase();
   const found = wanted === '' ? null : [...graph.jobs.keys()].filter((job) => job.includes(wanted));
   const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
@@ -140,8 +141,8 @@ function Chain({ name }: { readonly name: string }) {
             View problem
           </Link>
         )}
-        {repeatable.length > 0 && (
-          <RerunButton asked={{ runs: repeatable }} className="button">
+        {offered.length > 0 && (
+          <RerunButton asked={{ runs: offered }} className="button">
             Rerun
           </RerunButton>
         )}

@@ -3,7 +3,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
-import type { Neighbour } from './rows.ts';
+import type { ChainStates } from './rows.ts';
 import { ChainState } from './run-state.tsx';
 
 /** Number of parents, and of children, that are named. More would cover the graph. */
@@ -12,7 +12,7 @@ const namedJobs = 4;
 interface Props {
   readonly jobs: Graph['jobs'];
   readonly name: string;
-  readonly states: Neighbour['states'];
+  readonly states: ChainStates;
 }
 
 /** Describes the job in the graph that has the pointer or the focus: its state, its parents and its children. */

@@ -4,7 +4,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { type Place, placesOf, reachable } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
-import type { Neighbour } from './rows.ts';
+import type { ChainStates } from './rows.ts';
 import { ChainState } from './run-state.tsx';
 
 const rowPx = 44;
@@ -20,7 +20,7 @@ interface Props {
   /** The jobs that the search has found. Null without a search. */
   readonly found: readonly string[] | null;
   /** The state of each job in the selected run. */
-  readonly states: Neighbour['states'];
+  readonly states: ChainStates;
 }
 
 export const focusJob = (name: string): void => document.getElementById(`graph-${name}`)?.focus();

@@ -16,7 +16,7 @@ import { zoneLabel } from '../../../format/zone.ts';
 import { placesOf } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
-import { barsOf, type Chain, type ChainRun, type Neighbour, type Span } from './rows.ts';
+import { barsOf, type Chain, type ChainRun, type ChainStates, type Span } from './rows.ts';
 import { ChainState } from './run-state.tsx';
 
 /** If a chain has more jobs than this, those that had no effect on its end are hidden at first. */
@@ -25,7 +25,7 @@ const fewJobs = 40;
 interface Props {
   readonly jobs: Graph['jobs'];
   readonly chain: Chain | undefined;
-  readonly states: Neighbour['states'];
+  readonly states: ChainStates;
   /** The jobs that the search has found. Null without a search. */
   readonly found: readonly string[] | null;
 }

@@ -5,6 +5,14 @@ export type ChainRun = Chain['runs'][number];
 
 export type Neighbour = Operations['GET /v1/jobs/{job}/chains']['answer']['neighbours'][number];
 
+/** The state of each job in one run of its chain. */
+export type ChainStates = Readonly<Record<string, Neighbour['states'][string] | 'blocked'>>;
+
+export function statesOf({ states, blocked }: Neighbour): ChainStates {
+  const isBlocked = (job: string): boolean => states[job] === 'not_started' && blocked.includes(job);
+  return Object.fromEntries(Object.entries(states).map(([job, state]) => [job, isBlocked(job) ? 'blocked' : state]));
+}
+
 /** A part of the time axis, from 0 (its beginning) to 1 (its end). */
 export interface Span {
   readonly from: number;

@@ -6,7 +6,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { stateWords } from '../../../format/states.ts';
 import { clockWords, minuteWords } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
-import { followersOf, isDone, type Links, localWords, type Night, nightWords, stateOfStep, stepIn } from './steps.ts';
+import { followersOf, type Links, localWords, type Night, nightWords, stateOfStep, stepIn } from './steps.ts';
 
 interface Props {
   readonly jobs: Links;
@@ -133,9 +133,9 @@ export function NightGrid({ jobs, nights, selected, select }: Props) {
   );
 }
 
-function End({ night: { steps } }: { readonly night: Night }) {
-  if (steps.some(({ state }) => state === 'running')) return 'Running';
-  if (steps.some((step) => !isDone(step) && step.state !== 'skipped')) return <b className="failed">Not done</b>;
+function End({ night: { state: ofNight, steps } }: { readonly night: Night }) {
+  if (ofNight === 'running') return 'Running';
+  if (ofNight === 'not_done') return <b className="failed">Not done</b>;
   const ends = steps.flatMap(({ ended_at: at }) => (at === undefined ? [] : Date.parse(at)));
   if (ends.length === 0) return null;
   const Tag = steps.some(({ state }) => state === 'repaired' || state === 'marked') ? 'b' : 'span';

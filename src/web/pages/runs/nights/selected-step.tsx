@@ -7,7 +7,7 @@ import { jobPath, runPath } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
 import { MarkDone, RerunStep } from './step-dialogs.tsx';
-import { isDone, type Links, listWords, type Night, stateOfStep, stepIn, stepWords } from './steps.ts';
+import { type Links, listWords, type Night, stateOfStep, stepIn, stepWords } from './steps.ts';
 
 interface Props {
   readonly jobs: Links;
@@ -39,10 +39,7 @@ export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
     renew();
   };
   const parents = jobs.find(({ name }) => name === job)?.parents ?? [];
-  const missing = parents.filter((parent) => {
-    const input = stepIn(night, parent);
-    return input === undefined || !isDone(input);
-  });
+  const missing = parents.filter((parent) => stepIn(night, parent)?.is_done !== true);
   return (
     <section className="card selected-step" aria-label="Selected step">
       <div>
@@ -88,7 +85,7 @@ export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
         <ActionButton
           of={step}
           action="rerun"
-          className={isDone(step) ? 'button' : 'button main'}
+          className={step.is_done ? 'button' : 'button main'}
           onClick={ask('rerun')}
         >
           Rerun from here…

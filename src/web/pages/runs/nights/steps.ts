@@ -9,8 +9,6 @@ export type Links = Nights['jobs'];
 
 export const stateOfStep = (step: NightStep): StateName => shownRun(step).state;
 
-export const isDone = ({ state }: NightStep): boolean => ['succeeded', 'repaired', 'marked'].includes(state);
-
 export const stepIn = ({ steps }: Night, job: string): NightStep | undefined => steps.find((step) => step.job === job);
 
 /** Returns the jobs that directly or indirectly run after this one, in their order. */
@@ -23,7 +21,7 @@ export function followersOf(jobs: Links, job: string): readonly string[] {
 /** Returns the step that starts selected: the first one that went wrong in the latest such night, or else the last one. */
 export function firstChoice(nights: readonly Night[]): { readonly night: Night; readonly step: NightStep } | undefined {
   const isCause = (step: NightStep): boolean =>
-    !isDone(step) && !['running', 'blocked', 'skipped'].includes(step.state);
+    !step.is_done && !['running', 'blocked', 'skipped'].includes(step.state);
   const night = nights.findLast(({ steps }) => steps.some(isCause)) ?? nights.at(-1);
   const step = night?.steps.find(isCause) ?? night?.steps.at(-1);
   return night && step && { night, step };

@@ -123,11 +123,9 @@ function useAttempts(name: string, attempt: string) {
 }
 
 function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | undefined }) {
-  const { job_name: job, state, next_attempt: next } = run;
-  const isRunning = state === 'running';
+  const { job_name: job, next_attempt: next } = run;
   const at = runs.indexOf(run);
-  // Until a planned run is settled, an additional run would do its work twice.
-  const isOwed = planned !== undefined && planned.plan.phase !== 'settled';
+
   return (
     <div className="run-page">
       <RunHead
@@ -138,7 +136,7 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
       >
         {planned !== undefined && <PlannedActions {...planned} hasStop={allows(run, 'stop')} />}
         <StopButton run={run} className="button danger" />
-        {!isRunning && !isOwed && <Again run={run} runs={runs} />}
+        <Again run={run} runs={runs} hasRerun={allows(planned?.work, 'rerun')} />
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
@@ -156,23 +154,26 @@ function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | un
   );
 }
 
+interface AgainProps extends RunProps {
+  /** Whether the page already has a button that repeats the run. */
+  readonly hasRerun: boolean;
+}
+
 /** Buttons that run the job again, or compare the run with an earlier one. */
-function Again({ run, runs }: RunProps) {
+function Again({ run, runs, hasRerun }: AgainProps) {
   const { id, job_name: job } = run;
   const [, navigate] = useLocation();
   const whole = useWholeRun(run);
   const onFailedNodes = () => failedNodesDialog.ask({ job, onStarted: () => navigate(jobPath(job)) });
   return (
     <>
-      <RerunRun run={run} className="button main" />
-      {whole?.failed_nodes !== undefined && (
-        <ActionButton of={whole} action="rerun" className="button" onClick={onFailedNodes}>
-          Rerun on failed nodes
-        </ActionButton>
-      )}
+      {!hasRerun && <RerunRun run={run} className="button main" />}
+      <ActionButton of={whole} action="rerun_failed_nodes" className="button" onClick={onFailedNodes}>
+        Rerun on failed nodes
+      </ActionButton>
       <ActionButton
-        job={job}
-        action="run"
+        of={whole}
+        action="run_again"
         className="button"
         onClick={() => navigate(`${jobPath(job)}?with=${encodeURIComponent(id)}`)}
       >

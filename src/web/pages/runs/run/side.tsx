@@ -31,7 +31,7 @@ export function Side({ run, runs, children }: RunProps & { readonly children: Re
   const concerns = ({ job, topic }: { readonly job?: string; readonly topic: string }): boolean =>
     topic === 'job' && job === name;
   const job = useLiveQuery('GET /v1/jobs/{job}', {}, { path, concerns }).answer?.body;
-  const changes = useLiveQuery('GET /v1/jobs/{job}/changes', {}, { path, concerns }).answer?.body ?? [];
+  const changes = useLiveQuery('GET /v1/jobs/{job}/changes', {}, { path, concerns }).answer?.body;
   return (
     <div className="stack side">
       {run.state === 'running' && <HowFar run={run} />}
@@ -122,16 +122,17 @@ function Pod({ pod }: { readonly pod: NonNullable<RecentExecution['pod']> }) {
 interface DetailsProps {
   readonly run: RecentExecution;
   readonly job: Job | undefined;
-  /** Changes of the job, latest first. */
-  readonly changes: readonly JobChange[];
+  /** Changes of the job, latest first. Undefined until they have arrived. */
+  readonly changes: readonly JobChange[] | undefined;
 }
 
 function Details({ run, job, changes }: DetailsProps) {
   const { input, attempt, late_ms: lateMs } = run;
-  const later = changes.filter(({ at }) => at !== null && Date.parse(at) > Date.parse(run.started_at));
-  const definition = changes[later.length];
+  const later = (changes ?? []).filter(({ at }) => at !== null && Date.parse(at) > Date.parse(run.started_at));
+  const definition = changes?.[later.length];
   /** Returns a setting of the job at the time of the run. */
   const settingAtStart = (key: string, now: string | undefined): string | undefined => {
+    if (changes === undefined) return undefined;
     const changed = later.flatMap(({ settings }) => settings).findLast((setting) => setting.key === key);
     return changed === undefined ? now : (changed.before ?? undefined);
   };
@@ -165,7 +166,10 @@ function Details({ run, job, changes }: DetailsProps) {
     ],
     ['Delay', waited !== undefined && capital(waited)],
     ['Command', command && <code className="command">{command}</code>],
-    ['Request', job?.executor === 'http' && <code className="command">{`${method} ${url}`}</code>],
+    [
+      'Request',
+      job?.executor === 'http' && changes !== undefined && <code className="command">{`${method} ${url}`}</code>,
+    ],
     ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
     ['Memory', run.memory_bytes !== undefined && `${memory(run.memory_bytes)} at most`],
     ['Parameters', input?.params !== undefined && <Params key="params" params={input.params} />],
