@@ -168,6 +168,13 @@ describe('what the server tells the pages', { timeout: 120_000 }, () => {
     await cluster.apply({ name: 'held', schedule: '@manually', hours: '22:00-23:00', ...onA1 });
     await cluster.must('run held --queue --detach --yes');
     expect(await textAt(cluster, '/v1/jobs/held/obstacles')).toContain('another run already waits');
+    const waysOf = async (job: string) =>
+      ((await cluster.ask('POST', `/v1/jobs/${job}/obstacles`, {})) as { actions: string[] }).actions;
+    expect([await waysOf('long'), await waysOf('held')]).toEqual([[], ['queue', 'anyway']]);
+    await cluster.apply({ name: 'away', schedule: '@manually', command: 'work', tags: { node: 'a2' } });
+    await cluster.must('nodes cordon a2');
+    expect(await waysOf('away')).toEqual(['queue']);
+    await cluster.must('nodes uncordon a2');
 
     cluster.crashHost('a1');
     await cluster.runFor(20_000);

@@ -80,6 +80,7 @@ export const reads: readonly Probe[] = [
   ...[...planStates, 'all'].map((phase): Probe => `GET /v1/jobs/work/planned-runs?_end=5&phase=${phase}`),
   'GET /v1/jobs/work/planned-counts',
   'GET /v1/jobs/work/obstacles',
+  'POST /v1/jobs/work/obstacles {}',
   'POST /v1/jobs/work/later-steps {}',
   'GET /v1/jobs/work/executions',
   `GET ${attempt}?run`,

@@ -80,6 +80,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/bulk-changes/preview': onlyReads,
   'POST /v1/jobs/:job/merge': onlyReads,
   'POST /v1/jobs/:job/later-steps': onlyReads,
+  'POST /v1/jobs/:job/obstacles': onlyReads,
   'POST /v1/deletion-plans': onlyReads,
   'POST /v1/schedule-pauses/plan': onlyReads,
   'POST /v1/bulk-changes/:change/undo': sameAs('edit'),
