@@ -41,9 +41,9 @@ interface Listed {
   readonly earlier?: number;
   /** False if the earlier runs may be for other customers or payments, which `latest_only` would settle too. */
   readonly suggestsLatestOnly?: boolean;
-  /** Runs that are only counted, because the output already has a row for them. */
   /** Whether the server offers a rerun of the whole list, which it also does while their jobs are running. */
   readonly offersRerun?: boolean;
+  /** Runs that are only counted, because the output already has a row for them. */
   readonly isShown?: ((run: NotDoneWork) => boolean) | undefined;
   readonly maxRows?: number;
 }
