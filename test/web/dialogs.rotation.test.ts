@@ -388,6 +388,12 @@ describe('dialogs and forms', needsBrowser, () => {
     await dialog.getByLabel('Owner', { exact: true }).fill('Finance');
     await inDialog('did you mean the owner finance?');
     await takePicture(page, 'pause-of-no-jobs');
+    // The end of this long dialog is hidden behind its buttons.
+    const [refusal, until] = [
+      await dialog.getByRole('alert').boundingBox(),
+      await dialog.getByText('Until', { exact: true }).boundingBox(),
+    ];
+    expect(refusal?.y).toBeLessThan(until?.y ?? 0);
     expect(await confirm.isDisabled()).toBe(true);
   });
 
@@ -405,7 +411,7 @@ describe('dialogs and forms', needsBrowser, () => {
     for (const job of ['parent', 'child']) await page.locator(`tr[data-job=${job}] .state[title^=Skipped]`).waitFor();
     await site.settle(page);
     await takePicture(page, 'after-skipping-pause');
-    expect(await page.locator('body').innerText()).not.toMatch(/paused/i);
+    expect(await page.locator('body').textContent()).not.toMatch(/paused/i);
   });
 
   it('show a queued run and each step of a backfill with its origin, and explain their start', async () => {
@@ -432,9 +438,9 @@ describe('dialogs and forms', needsBrowser, () => {
     ]);
 
     await site.go(page, `jobs/load/why?at=${timeText(22 * 60 * MINUTE_MS)}`);
-    const answer = await page.getByRole('region', { name: 'Answer' }).getByRole('heading').innerText();
+    const answer = await page.getByRole('region', { name: 'Answer' }).getByRole('heading').textContent();
     await takePicture(page, 'held-why');
-    expect(answer).not.toMatch(/not due/i);
+    expect(answer).toContain('waiting for the hours of the job');
   });
 
   it('offer a rerun for the filter "Not done" only if the server would start a run', async () => {

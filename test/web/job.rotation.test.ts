@@ -434,8 +434,13 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.getByText('After report').first().waitFor();
       await page.keyboard.press('e');
       await page.getByRole('link', { name: 'View all 4 jobs' }).waitFor();
+      // The result is chosen while the server still completes the name.
+      const chosen = Promise.withResolvers<void>();
+      await page.route(/\/v1\/jobs\?.*q=orders/, (route) => chosen.promise.then(() => route.continue()));
       await addChip(page, 'Add job', 'orders');
       await page.getByLabel('Result').selectOption('finished');
+      chosen.resolve();
+      await page.getByRole('button', { name: 'Remove orders' }).waitFor();
       await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByRole('button', { name: 'Run now' }).waitFor();
       await page.getByText('After report and orders, on any result').first().waitFor();

@@ -153,6 +153,9 @@ describe('the number of runs that are not done', needsBrowser, () => {
 
   it('is the same on the command line', async () => {
     const { out } = await carillon(node(), node().dataDir, ['status']);
-    expect(out).toMatch(new RegExp(`all ${total} runs|these ${total} runs`));
+    const [, rows = '', more, earlier] = /^NOT DONE.*\n((?:.+\n)+)and (\d+) more\n(\d+) earlier run/m.exec(out) ?? [];
+    expect(rows.trimEnd().split('\n').length + Number(more) + Number(earlier)).toBe(total);
+    // As in the dialog, the older run of `sync` is left out.
+    expect(out).toContain('To repeat the runs that Carillon can start');
   });
 });

@@ -1,13 +1,8 @@
 import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
-import type { RunInput } from '../../../dist/api-types.d.ts';
-import {
-  describeObstacles,
-  describeQueuedStart,
-  hasObstacles,
-  type Obstacles,
-  obstaclesOf,
-} from '../../state/runs/explanations/run-obstacles.ts';
+import type { Operations, RunInput } from '../../../dist/api-types.d.ts';
+import { describeObstacles, describeQueuedStart, type Obstacles } from '../../state/runs/explanations/run-obstacles.ts';
 import { request } from '../api/client.ts';
+import { allows } from '../api/offers.ts';
 import { capital } from '../format/formats.ts';
 import { timeOfDay } from '../format/time-of-day.ts';
 import { DialogTitle } from './dialog-parts.tsx';
@@ -16,37 +11,43 @@ import { createQuestion } from './question.ts';
 
 type Permission = Pick<RunInput, 'queue' | 'anyway'>;
 
+type StartPlan = Operations['POST /v1/jobs/{job}/obstacles']['answer'];
+
+/** Asks the server how a manual run with this input can start. */
+export async function planStart(job: string, input: RunInput, signal?: AbortSignal): Promise<StartPlan> {
+  const nodes = input.nodes ?? (input.node ? [input.node] : undefined);
+  const body = nodes === undefined ? {} : { nodes };
+  return (await request('POST /v1/jobs/{job}/obstacles', { path: { job }, body, ...(signal && { signal }) })).body;
+}
+
+export const obstaclesIn = ({ opens_at: opensAt, overlaps, away_nodes: awayNodes }: StartPlan): Obstacles => ({
+  opensAt,
+  overlaps,
+  awayNodes,
+});
+
 interface Asked {
   readonly job: string;
-  readonly obstacles: Obstacles;
+  readonly plan: StartPlan;
   readonly notes: readonly string[];
   readonly answer: (permission: Permission | null) => void;
 }
 
 const question = createQuestion<Asked>();
 
-interface RunOptions {
-  readonly isPerNode?: boolean;
-  /** The server's notes that the user has just read. */
-  readonly seenNotes?: readonly string[];
-}
-
 /**
  * Asks before a manual run that can't start now, or about which the server has something to say. Returns the keys for its
- * request, or null if the user has cancelled. `nodes`: the chosen ones.
+ * request, or null if the user has cancelled.
  */
 async function choosePermission(
   job: string,
-  nodes: readonly string[] | undefined,
-  { isPerNode = false, seenNotes = [] }: RunOptions,
+  input: RunInput,
+  seenNotes: readonly string[],
 ): Promise<Permission | null> {
-  const { body } = await request('GET /v1/jobs/{job}/obstacles', { path: { job } });
-  // The request that starts a disabled job reports why it can't.
-  if (!body.can_queue) return {};
-  const obstacles = obstaclesOf(body, isPerNode, nodes);
-  const notes = body.notes.filter((note) => !seenNotes.includes(note));
-  if (!hasObstacles(obstacles) && notes.length === 0) return {};
-  return await new Promise((answer) => question.ask({ job, obstacles, notes, answer }));
+  const plan = await planStart(job, input);
+  const notes = plan.notes.filter((note) => !seenNotes.includes(note));
+  if (!allows(plan, 'queue') && notes.length === 0) return {};
+  return await new Promise((answer) => question.ask({ job, plan, notes, answer }));
 }
 
 export const RunNotes = ({ notes }: Pick<Asked, 'notes'>) => notes.map((note) => <p key={note}>{capital(note)}.</p>);
@@ -71,15 +72,15 @@ const describeAnyway = ({ overlaps }: Obstacles): string =>
 export function ObstacleQuestion() {
   const asked = question.useQuestion();
   if (asked === null) return null;
-  const { job, obstacles, notes } = asked;
+  const { job, plan, notes } = asked;
+  const obstacles = obstaclesIn(plan);
   const answer = (permission: Permission | null): void => {
     question.ask(null);
     asked.answer(permission);
   };
 
   const start = describeQueuedStart(obstacles, timeOfDay);
-  const canStartNow = obstacles.awayNodes.length === 0;
-  if (!hasObstacles(obstacles)) {
+  if (!allows(plan, 'queue')) {
     return (
       <Dialog className="dialog" open onClose={() => answer(null)} backdrop={<div className="backdrop" />}>
         <DialogTitle>Start an additional run of {job}?</DialogTitle>
@@ -105,7 +106,7 @@ export function ObstacleQuestion() {
       <dl className="outcomes">
         <dt>Run {start}</dt>
         <dd>{describeWaiting(obstacles)}</dd>
-        {canStartNow && (
+        {allows(plan, 'anyway') && (
           <>
             <dt>Run anyway</dt>
             <dd>{describeAnyway(obstacles)}</dd>
@@ -114,7 +115,7 @@ export function ObstacleQuestion() {
       </dl>
       <div className="dialog-buttons">
         <DialogDismiss className="button plain">Cancel</DialogDismiss>
-        {canStartNow && (
+        {allows(plan, 'anyway') && (
           <button className="button" type="button" onClick={() => answer({ anyway: true })}>
             Run anyway
           </button>
@@ -128,10 +129,9 @@ export function ObstacleQuestion() {
   );
 }
 
-/** Starts a manual run after `choosePermission`. Null if the user has cancelled. */
-export async function runAfterAsking(job: string, input: RunInput = {}, options: RunOptions = {}) {
-  const nodes = input.nodes ?? (input.node ? [input.node] : undefined);
-  const permission = await choosePermission(job, nodes, options);
+/** Starts a manual run after `choosePermission`. Null if the user has cancelled. `seenNotes` aren't shown again. */
+export async function runAfterAsking(job: string, input: RunInput = {}, seenNotes: readonly string[] = []) {
+  const permission = await choosePermission(job, input, seenNotes);
   if (permission === null) return null;
   const body = { ...input, ...permission };
   return await request('POST /v1/jobs/{job}/run', { path: { job }, ...(Object.keys(body).length > 0 && { body }) });

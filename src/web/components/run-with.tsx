@@ -2,7 +2,7 @@ import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } from 'react';
 import type { Job, ListedJob, Operations, RunInput } from '../../../dist/api-types.d.ts';
-import { describeObstacles, type Obstacles, obstaclesOf } from '../../state/runs/explanations/run-obstacles.ts';
+import { describeObstacles, type Obstacles } from '../../state/runs/explanations/run-obstacles.ts';
 import { request } from '../api/client.ts';
 import { allows } from '../api/offers.ts';
 import { usePlan } from '../api/plans.ts';
@@ -14,7 +14,7 @@ import { fieldTime, timeOfDay } from '../format/time-of-day.ts';
 import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { Params } from './params.tsx';
-import { RunNotes, runAfterAsking } from './run-obstacles.tsx';
+import { obstaclesIn, planStart, RunNotes, runAfterAsking } from './run-obstacles.tsx';
 import { Segments } from './segments.tsx';
 import { useAttempt } from './use-attempt.ts';
 
@@ -52,10 +52,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
   const path = { job: job.name };
   const givenParams = withoutDefaults(params, values);
   const body: RunInput = { params: givenParams, ...(mayChange ? Object.fromEntries(changed) : {}) };
-  const ofStart = usePlan(
-    ['run', job.name],
-    async (signal) => (await request('GET /v1/jobs/{job}/obstacles', { path, signal })).body,
-  );
+  const ofStart = usePlan(['run', job.name, body.node], (signal) => planStart(job.name, body, signal));
   const hasChildren = (job.dependent_jobs ?? []).length > 0;
   const ofSteps = usePlan(
     ['later steps', job.name, body],
@@ -64,15 +61,13 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
   );
   const isPlanned = ofStart.plan !== undefined && (!hasChildren || ofSteps.plan !== undefined);
   const notes = ofStart.plan?.notes ?? [];
-  const obstacles =
-    ofStart.plan && obstaclesOf(ofStart.plan, job.per_node === true, body.node ? [body.node] : undefined);
+  const obstacles = ofStart.plan && obstaclesIn(ofStart.plan);
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     if (!isPlanned) return;
     attempt(async () => {
       if (start === null) {
-        const options = { isPerNode: job.per_node === true, seenNotes: notes };
-        if ((await runAfterAsking(job.name, body, options)) === null) return;
+        if ((await runAfterAsking(job.name, body, notes)) === null) return;
       } else {
         const plan = { at: new Date(start).toISOString(), params: givenParams };
         await request('POST /v1/jobs/{job}/planned-runs', { path, body: plan });

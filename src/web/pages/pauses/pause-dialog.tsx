@@ -68,6 +68,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
       <DialogTitle>Pause schedules</DialogTitle>
       <form onSubmit={submit}>
         <JobFields scope={scope} setScope={setScope} selection={selection} setSelection={setSelection} />
+        <Problem error={isEmpty || counted.error === null ? null : capital(counted.error.message)} />
         <UntilField value={until} set={setUntil} />
         <div className="field">
           <label htmlFor={id}>Reason</label>
@@ -102,7 +103,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
             Runs that nodes already have continue, and you can still run jobs manually.
           </p>
         </div>
-        <Problem error={error ?? (isEmpty || counted.error === null ? null : capital(counted.error.message))} />
+        <Problem error={error} />
         <div className="dialog-buttons">
           <DialogDismiss className="button plain">Cancel</DialogDismiss>
           <button className="button main" type="submit" disabled={isBusy || plan === undefined}>

@@ -109,11 +109,14 @@ function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => vo
   const id = useId();
   const [text, setText] = useState('');
   const isFinished = useRef(false);
+  // Other fields can change while a name is being completed, and an earlier `onAdd` would undo that.
+  const latestOnAdd = useRef(onAdd);
+  latestOnAdd.current = onAdd;
   const finish = (hasFocus: boolean, value: string): void => {
     // When the field is removed from the page, it loses the focus, which calls this function a second time.
     if (isFinished.current) return;
     isFinished.current = true;
-    if (value !== '') onAdd(value);
+    if (value !== '') latestOnAdd.current(value);
     onType?.('');
     close(hasFocus);
   };

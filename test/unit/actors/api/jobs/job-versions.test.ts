@@ -42,6 +42,13 @@ it('refuses the second of two edits of the same version, even if only a hidden v
   expect(save('ben', version)).toBeUndefined();
 });
 
+it('refuses a new job if somebody else has taken its name meanwhile', () => {
+  expect(save('ben', 'none')).toBe('job_changed');
+  expect(stored()).toContain('Bearer first');
+  world.api.send('DELETE', '/v1/jobs/sync');
+  expect(save('ben', 'none')).toBeUndefined();
+});
+
 it('keeps the version when the job runs, or is saved unchanged', () => {
   world.runManually('sync', '2027-03-22T01:00:00Z');
   world.finish('sync');

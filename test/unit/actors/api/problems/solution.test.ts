@@ -76,7 +76,10 @@ describe('the solution of a problem', () => {
     expect(times).toHaveLength(30);
     repeat(world, times.slice(leftOut).toReversed());
     const offered = listed().filter(({ actions }) => actions.includes('rerun'));
-    expect(offered.map((run) => run.scheduled_at)).toEqual(times.slice(0, expected));
+    // The button of a row names its run, which a plan leaves out while the job is running.
+    expect(offered).toEqual([]);
+    const named = { runs: [{ job: 'orders', scheduled_at: times[0] }] };
+    expect(world.ask('POST', '/v1/reruns/plan', named)[1].steps).toEqual([]);
     expect(offersIn(world).actions.includes('rerun')).toBe(expected > 0);
     expect(world.ask('GET', '/v1/jobs/orders?health=true')[1].actions.includes('rerun')).toBe(expected > 0);
     expect(world.ask('POST', '/v1/reruns/plan', { not_repeated: true })[1].steps).toHaveLength(expected);

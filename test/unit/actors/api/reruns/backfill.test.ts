@@ -25,10 +25,15 @@ describe('/v1/jobs/{job}/backfill', () => {
     api.state.launch('load', Date.UTC(2024, 0, 15, 5) - api.state.nowMs);
     api.runToEnd();
     api.state.launch('load', Date.UTC(2024, 0, 16, 5) - api.state.nowMs, []);
-    const time = (day: number, state: string) => ({ time: `2024-01-${day}T06:00:00+01:00`, state });
+    const time = (day: number, state: string) => ({
+      time: `2024-01-${day}T06:00:00+01:00`,
+      state,
+      needs_run: state !== 'succeeded',
+    });
     const { json } = ask(api, 'GET', '?from=2024-01-14&to=2024-01-16');
     expect(json).toEqual({
       due_times: [time(14, 'unknown'), time(15, 'succeeded'), time(16, 'missed')],
+      max_at_once: 20,
       under_way: null,
     });
     expect(ask(api, 'GET', '?from=2024-01-17T05:00:00Z&to=2025-01-01').json.due_times).toEqual([time(17, 'unknown')]);
@@ -160,7 +165,9 @@ describe('/v1/jobs/{job}/backfill', () => {
     ['2023-10-01', '2023-10-01T23:00:00+11:00'],
   ])('lists the due times of the whole local day if the UTC offset changes on %s', (day, time) => {
     const api = withJob({ schedule: '0 0 23 * * *', timezone: 'Australia/Sydney' });
-    expect(ask(api, 'GET', `?from=${day}&to=${day}`).json.due_times).toEqual([{ time, state: 'unknown' }]);
+    expect(ask(api, 'GET', `?from=${day}&to=${day}`).json.due_times).toEqual([
+      { time, state: 'unknown', needs_run: true },
+    ]);
   });
 
   it('runs past due times again in order, until it is stopped', () => {

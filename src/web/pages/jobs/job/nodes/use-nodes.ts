@@ -54,7 +54,7 @@ export async function runOnNodes(job: string, query: NodeQuery, action: NodeGrou
   const nodes = body.nodes.map(({ node }) => node);
   if (nodes.length === 0) throw new Error('No node has this result any more.');
   if (action === 'rerun') return failedNodesDialog.ask({ job, nodes });
-  const response = await runAfterAsking(job, { nodes }, { isPerNode: true });
+  const response = await runAfterAsking(job, { nodes });
   const rerun = response?.headers.get('Carillon-Rerun');
   if (rerun) started.ask(Number(rerun));
 }
