@@ -435,11 +435,14 @@ describe('a job in the web UI', needsBrowser, () => {
       await page.keyboard.press('e');
       await page.getByRole('link', { name: 'View all 4 jobs' }).waitFor();
       // The result is chosen while the server still completes the name.
-      const chosen = Promise.withResolvers<void>();
-      await page.route(/\/v1\/jobs\?.*q=orders/, (route) => chosen.promise.then(() => route.continue()));
+      let release = (): void => undefined;
+      const chosen = new Promise<void>((resolve) => {
+        release = resolve;
+      });
+      await page.route(/\/v1\/jobs\?.*q=orders/, (route) => chosen.then(() => route.continue()));
       await addChip(page, 'Add job', 'orders');
       await page.getByLabel('Result').selectOption('finished');
-      chosen.resolve();
+      release();
       await page.getByRole('button', { name: 'Remove orders' }).waitFor();
       await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByRole('button', { name: 'Run now' }).waitFor();

@@ -81,6 +81,7 @@ const sometimes: ReadonlySet<string> = new Set([
   'Carillon-Change',
   'Carillon-Rerun',
   'Carillon-Notes',
+  'Carillon-Actions',
 ]);
 
 /** Returns the differences between a response and the documentation of its operation. */
