@@ -107,7 +107,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: [
         ...totals('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes?', 'GET /v1/jobs/work/executions:', 'carillon why'),
         ...totals('GET /v1/not-repeated-runs?limit=5&job'),
-        ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill'),
+        ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'POST /v1/jobs/work/obstacles'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:', 'DELETE /v1/jobs/work/executions'),
       ],
