@@ -5,7 +5,14 @@ export default class FlipReporter {
   onTestRunEnd(modules) {
     const files = modules.map((module) => {
       const [failed] = module.children.allTests('failed');
+      const tests = [...module.children.allTests('passed')].map((test) => ({
+        id: test.id,
+        durationMs: test.diagnostic().duration,
+        reached: test.meta().reached ?? [],
+      }));
       return {
+        id: module.id,
+        tests,
         path: module.relativeModuleId,
         durationMs: module.diagnostic().duration,
         reached: module.meta().reached ?? [],

@@ -16,11 +16,18 @@ const rulesFolder = 'src/state/runs';
 const testFolders =
   /^test\/(?:interaction|simulation|unit\/src\/(?:state|cli)|unit\/actors\/(?:api|dispatcher|notifier|scheduler|state))\//;
 
+/** This file locates code by its lines, which the prepared modules don't keep. */
+const unsuitableFile = 'test/simulation/previous-rules.test.ts';
+
 const limits = {
   /** An inverted condition can cause an endless loop, which only the operating system can interrupt. */
   cpuSeconds: 300,
   /** The fastest files that reach a condition run first, because they notice most inversions. */
-  firstFiles: 3,
+  firstFiles: 4,
+  /** Each further group of files takes up to this time, which is far from the limit above. */
+  groupMs: 40_000,
+  /** Of a longer file, only the tests that reach the condition run, until they have taken this time. */
+  fileMs: 8_000,
 };
 
 const options = readOptions('npm run campaign flips -- [options]', {
@@ -78,7 +85,7 @@ function prepareCode(folder, conditions) {
 }
 
 /** Runs test files. Without a condition, nothing is inverted, and a failure doesn't end the run. */
-async function runFiles(folder, paths, condition) {
+async function runFiles(folder, paths, condition, chosenTests = {}) {
   const report = join(folder, 'report.json');
   fs.rmSync(report, { force: true });
   const env = {
@@ -88,6 +95,7 @@ async function runFiles(folder, paths, condition) {
     TESTS_USE_DIST: '1',
     FLIPPED_DIST: join(folder, 'dist'),
     FLIP: String(condition?.number),
+    FLIP_TESTS: JSON.stringify(chosenTests),
     FLIP_REPORT: report,
   };
   const cpuSeconds = condition === undefined ? 'unlimited' : limits.cpuSeconds;
@@ -104,11 +112,40 @@ async function runFiles(folder, paths, condition) {
   return { files, failure: status === 0 ? null : failure };
 }
 
+/** Returns the file with the IDs of the tests to run, unless it runs completely. */
+function shorten(file, { number }) {
+  if (file.durationMs <= limits.fileMs) return file;
+  const chosen = [];
+  let durationMs = 0;
+  for (const test of file.tests.filter(({ reached }) => reached.includes(number))) {
+    if (durationMs >= limits.fileMs) break;
+    chosen.push(test.id);
+    durationMs += test.durationMs;
+  }
+  return { ...file, chosen, durationMs };
+}
+
+function groupsOf(files) {
+  const sorted = files.toSorted((a, b) => a.durationMs - b.durationMs);
+  const groups = [sorted.slice(0, limits.firstFiles)];
+  let groupMs = limits.groupMs;
+  for (const file of sorted.slice(limits.firstFiles)) {
+    if (groupMs >= limits.groupMs) {
+      groups.push([]);
+      groupMs = 0;
+    }
+    groups.at(-1).push(file);
+    groupMs += file.durationMs;
+  }
+  return groups.filter((group) => group.length > 0);
+}
+
 /** Returns the test that notices the inversion. Null if there is none. */
 async function findWitness(folder, condition, reaching) {
-  const paths = reaching.toSorted((a, b) => a.durationMs - b.durationMs).map(({ path }) => path);
-  for (const group of [paths.slice(0, limits.firstFiles), paths.slice(limits.firstFiles)]) {
-    const failure = group.length === 0 ? null : (await runFiles(folder, group, condition)).failure;
+  for (const group of groupsOf(reaching.map((file) => shorten(file, condition)))) {
+    const paths = group.map(({ path }) => path);
+    const chosenTests = Object.fromEntries(group.map(({ id, chosen }) => [id, chosen]));
+    const { failure } = await runFiles(folder, paths, condition, chosenTests);
     if (failure !== null) return failure;
   }
   return null;
@@ -116,7 +153,8 @@ async function findWitness(folder, condition, reaching) {
 
 /** Returns the number of inversions that the tests have noticed. */
 async function play(folder, conditions) {
-  const isFast = (file) => tiers.ci.includes(file) && !usesRealProcesses(file) && testFolders.test(file);
+  const isFast = (file) =>
+    tiers.ci.includes(file) && !usesRealProcesses(file) && testFolders.test(file) && file !== unsuitableFile;
   const unchanged = await runFiles(folder, options.tests ?? testFiles().filter(isFast));
   if (unchanged.failure !== null) throw new Error(`the tests fail without an inversion: ${unchanged.failure}`);
   let noticed = 0;
