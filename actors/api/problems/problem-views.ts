@@ -74,8 +74,8 @@ export function withUndoneKey<Job extends AffectedJob>(state: StateReads, affect
   if (failed !== undefined && findUndonePlan(state, job, failed) !== undefined) return affected;
   const [undone] = lastUndonePlans(state, job, 1);
   const run = undone?.runStamp === undefined ? undefined : state.get('runs', keyOfRun(job, undone.runStamp));
-  const reads = { attemptsOfRun: (one: Run) => state.attemptsByRun(one) };
-  return { ...affected, latest: run === undefined ? null : troubleOfFailure(reads, run).evidence };
+  const runs = { reads: state, attemptsOfRun: (one: Run) => state.attemptsByRun(one) };
+  return { ...affected, latest: run === undefined ? null : troubleOfFailure(runs, run).evidence };
 }
 
 const statesByFlow = { moving: 'missed', overdue: 'late', failing: 'failed' } as const;
@@ -243,7 +243,6 @@ export function causeJson(
   const startedLate = isOutage && stateOf(lead) !== 'late' ? jobs.filter((one) => stateOf(one) === 'late').length : 0;
   return {
     id: problem.id,
-    actions: actionsOfProblem(situation.caller, { problem, jobs }, acknowledged),
     kind,
     code: problem.cause.code,
     is_node_down: problem.downTags !== null || undefined,
@@ -253,6 +252,7 @@ export function causeJson(
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),
     acknowledged: acknowledgementJson(acknowledged),
+    actions: actionsOfProblem(situation.caller, { problem, jobs }, acknowledged),
     job_count: jobs.length,
     running: jobs.filter((one) => isRunning(one, situation)).length,
     owners: [...ofOwners.keys()].filter((owner) => owner !== '').sort(),

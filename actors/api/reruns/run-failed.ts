@@ -74,6 +74,8 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   emptyErrors: [...running.emptyErrors, 'rerun_overlaps'],
   handle(input, services: Repeating) {
     const job = findJobToStart(services, input.caller, input.path.job);
+    if (job.disabled) refuse('job_disabled', disabledText(job));
+    if (job.heartbeat !== null) refuse('job_is_heartbeat');
     if (job.perNode === true) refuseWaitForInstances(input, job);
     const nodes = chosenNodes(input.caller, job, input.body.nodes);
     const planning = planRepair(services, input.caller, job, nodes);
@@ -195,8 +197,6 @@ function withPlan<Body>(
   planning: TimeSliced<RerunPlan | string>,
   use: (plan: RerunPlan) => Reply<Body>,
 ): Reply<Body> {
-  if (job.disabled) refuse('job_disabled', disabledText(job));
-  if (job.heartbeat !== null) refuse('job_is_heartbeat');
   const check = (plan: RerunPlan | string): RerunPlan => {
     if (typeof plan === 'string') return refuse('run_invalid', plan);
     if (plan.steps.length > 0) return plan;

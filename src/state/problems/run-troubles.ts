@@ -3,9 +3,12 @@ import { attemptIdOf, type JobName, nodeName, stamp, type WallMs, wallMsOf, wall
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
+import type { TableReader } from '../machine/overlay.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import { unknownEnding } from '../runs/attempts/endings.ts';
 import { hostOf } from '../runs/calls/hosts.ts';
+import { runsFor } from '../runs/chains/parent-nodes.ts';
+import { isPart } from '../runs/launch/purposes.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
@@ -66,13 +69,16 @@ export function failureOfAttempt(job: JobName, attempt: AttemptRecord) {
   return { cause: causeOfFailure(job, attempt.node, ending), line: ending.line };
 }
 
+type RunReads = Pick<RunLedger, 'attemptsOfRun'> & { readonly reads: Pick<TableReader, 'scan'> };
+
+/** If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before. */
+function followsSuccesses({ reads }: RunReads, { job, purpose, series }: Run): boolean {
+  if (series !== undefined) return series.succeeded.length > 0;
+  return isPart(purpose) && runsFor(reads, { name: job }, purpose).some(({ succeeded }) => succeeded > 0);
+}
+
 /** `filed`: the error of the job's problem. An attempt with this error explains the run best. */
-export function troubleOfFailure(
-  runs: Pick<RunLedger, 'attemptsOfRun'>,
-  run: Run,
-  filed?: ProblemCause,
-  job = run.job,
-): Trouble {
+export function troubleOfFailure(runs: RunReads, run: Run, filed?: ProblemCause, job = run.job): Trouble {
   const { runStamp, scheduledAtMs: dueMs, result, reason } = run;
   const allAttempts = runs.attemptsOfRun(run);
   const attempts = lastAttempts(allAttempts);
@@ -83,8 +89,7 @@ export function troubleOfFailure(
   // A stop says nothing about the cause. If the run has only failed because it didn't start on all nodes,
   // it has no failed attempt.
   const last = typical ?? own.at(-1) ?? unsuccessful.at(-1) ?? attempts.at(-1);
-  // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before.
-  const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
+  const isPartial = result === 'partially_failed' || followsSuccesses(runs, run);
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';
   const atMs = last === undefined ? run.endedAtMs : wallMsOf(last.finishedAtNs);
   const sinceMs = allAttempts[0] === undefined ? atMs : wallMsOf(allAttempts[0].startedAtNs);

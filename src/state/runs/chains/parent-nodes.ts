@@ -125,7 +125,7 @@ export function otherRunsOfWork(reads: Reads, run: Run): readonly Run[] {
 }
 
 /** Returns the ended runs of a job that were for this work, oldest first. */
-export function runsFor(reads: Reads, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
+export function runsFor(reads: Pick<Reads, 'scan'>, { name }: Pick<JobRecord, 'name'>, work: WorkRef): readonly Run[] {
   const runs: Run[] = [];
   reads.scan('runs', startedRuns(name), (_, run) => {
     const purpose = purposeOf(run);

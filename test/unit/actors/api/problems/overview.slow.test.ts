@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems-json.ts';
-
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -12,6 +11,7 @@ import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { problemSentence } from '../../../../../src/web/format/problem.ts';
 import { detailOf, effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { rerunFailedNodes } from '../../../../support/api/failed-nodes.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
 
@@ -81,7 +81,7 @@ describe('job problems', () => {
     api.state.run('upgrade', ['n1', 'n2']);
     for (const one of api.state.running('upgrade')) api.state.finish(one, one.node === 'n1' ? 'success' : 'failed');
     for (const outcome of ['failed', 'lost'] as const) {
-      api.send('POST', '/v1/jobs/upgrade/run-failed');
+      rerunFailedNodes(api, 'upgrade');
       const [rerun] = api.state.running('upgrade');
       if (rerun === undefined) throw new Error('the job is not running');
       api.state.finish(rerun, outcome);

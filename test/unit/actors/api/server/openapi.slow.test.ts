@@ -729,7 +729,8 @@ const jobCases: Case[] = [
   { ask: 'POST /v1/jobs/off/run-failed/plan', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/lost/run-failed' },
   { ask: 'POST /v1/jobs/none/run-failed', code: 'job_not_found' },
-  { ask: 'POST /v1/jobs/off/run-failed', code: 'run_invalid' },
+  { ask: 'POST /v1/jobs/off/run-failed', code: 'job_disabled' },
+  { ask: 'POST /v1/jobs/lost/run-failed', body: '{"nodes":1}', code: 'run_invalid' },
   ...failing('POST /v1/jobs/lost/run-failed', [
     'rerun_overlaps',
     'job_disabled',

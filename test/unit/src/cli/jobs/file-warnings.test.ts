@@ -188,8 +188,12 @@ it('the error about a weekday range that ends with sun gives the cause', () => {
   expect(() => warningsOf({ ...date, schedule: '1 1 * * fri-sun' })).toThrow('write 7, as in fri-7');
 });
 
-/** Texts of warnings that `apply` never prints: it rejects these schedules, and runs these commands in a shell. */
-const unreachable = /has the form of AWS|write \* instead of|to run the whole command/;
+/**
+ * Texts of warnings that `apply` never prints: it rejects these schedules, and runs these commands in a shell. The last one
+ * needs a stored job, so `reruns/steps.test.ts` has its case.
+ */
+const unreachable =
+  /has the form of AWS|write \* instead of|to run the whole command|the stored job has offsets|To pair the closest/;
 
 it('each warning in the sources has a case', () => {
   const printed = [
