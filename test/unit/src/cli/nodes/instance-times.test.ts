@@ -94,7 +94,11 @@ describe('with per_node and H', () => {
     for (const { node, dueMs } of inOrder) launch(dueMs, [node], ['h-0006']);
     const times = [...new Set(inOrder.map(({ time }) => time))];
     expect(get('/v1/jobs/dump/backfill?from=2026-11-22').due_times).toEqual(
-      times.map((time) => ({ time, state: time === dueTimes[6]?.time ? 'failed' : 'succeeded' })),
+      times.map((time) =>
+        time === dueTimes[6]?.time
+          ? { time, state: 'failed', needs_run: true }
+          : { time, state: 'succeeded', needs_run: false },
+      ),
     );
   });
 });
