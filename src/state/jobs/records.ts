@@ -19,7 +19,7 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { notDoneSummary } from '../runs/not-done/records.ts';
-import { type endedStatuses } from '../runs/records.ts';
+import type { endedStatuses } from '../runs/records.ts';
 import { decision } from '../runs/verdict/records.ts';
 import { recordedRange } from '../schedules/time-range.ts';
 import { formerZones } from '../settings/former-zones.ts';
