@@ -38,7 +38,8 @@ export function* upcomingRefs(state: Reads, job: JobName | null, fromMs = 0, aft
   const list = job === null ? planLists.due : planLists.dueOf(state.get('jobIds', job) ?? '');
   const first = list + timeKey(fromMs);
   const next = after.startsWith(list) ? `${after}\0` : list;
-  for (const position of keysOf(state, list, next > first ? next : first))
+  const isContinued = next > first;
+  for (const position of keysOf(state, list, isContinued ? next : first))
     yield { ...parseListKey(position), position };
 }
 
