@@ -24,6 +24,15 @@ describe('held work takes its turn', () => {
     expect(loads.filter(({ startMs }, at) => startMs < (loads[at - 1]?.endMs ?? 0))).toEqual([]);
   });
 
+  it('and a backfill outside the hours only opens its first step', slow, async () => {
+    const { cluster, save, jumpTo } = await scene();
+    await jumpTo(at('12:00', 4));
+    await save({ schedule: '0 23 * * *', hours });
+    await cluster.must(`jobs backfill work --all --from ${timeText(at('22:00'))} --run`);
+    await cluster.runFor(2_000);
+    expect(await cluster.ask('GET', '/v1/reruns?kind=all')).toMatchObject([{ total: 4, running: 1 }]);
+  });
+
   it.each([
     [1, 0],
     [2, 3],

@@ -448,3 +448,14 @@ it('an instance is explained by its own parent, whatever its tags are', async ()
   expect(await nights.do('why sum')).toMatch(/parent +dump@o2 failed at 02:00/);
   expect(await nights.do('rerun dump --failed-nodes')).toContain('outside its hours, until 2026-01-02T01:00:00Z');
 });
+
+it('a job that has only failed on a node that is then removed has the status of a success', async () => {
+  const nights = await Nights.with(dump);
+  nights.cluster.script = ({ node }) => ({ fails: node === 'o2' });
+  await nights.pass();
+  const status = async () => JSON.parse(await nights.do('jobs list --json'))[0].status;
+  expect(await status()).toBe('partially_failed');
+  await nights.switchOff('o2');
+  await nights.do('nodes remove o2 --yes');
+  expect(await status()).toBe('success');
+});

@@ -395,8 +395,7 @@ function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obs
 function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   // One held step is enough to go on at the opening. The others would all start at once.
   const isOfSameRerun = ({ rerun }: Run): boolean => rerun !== undefined && rerun.rerun === run.rerun?.rerun;
-  if (job.hours !== null && job.openRuns > 0 && findHeldRuns(ledger, job.name).some(isOfSameRerun))
-    return { type: 'turn' };
+  if (job.hours !== null && findHeldRuns(ledger, job.name).some(isOfSameRerun)) return { type: 'turn' };
   if (!isExclusive(job)) return null;
   // These steps are manual runs.
   if (origin.type === 'rerun' && origin.kind === 'nodes') return null;

@@ -31,9 +31,7 @@ export function renamePlans(ledger: Ledger, jobId: string, to: JobName): void {
 
 /** Called before a job is deleted. Its open runs that only wait join the others, so that an undo treats all alike. */
 export function parkPlans(ledger: Ledger, { name, openRuns }: JobRecord, out: Change[]): void {
-  const jobId = ledger.idOf(name);
-  const holds = ledger.overlay.table('planHolds');
-  if (holds.get(jobId) !== undefined) holds.delete(jobId);
+  ledger.overlay.table('planHolds').delete(ledger.idOf(name));
   if (openRuns === 0) return;
   for (const work of ledger.workOf(name)) {
     const plan = planOnlyAwaiting(ledger, work);

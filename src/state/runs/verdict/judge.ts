@@ -74,8 +74,7 @@ function judgeInstances(
   const { state } = sources;
   const own = totals === undefined || job.lastDecision !== null ? findDecision(reads, job) : undefined;
   if (totals === undefined) return own ?? { state: 'new', detail: 'no_node', forMs: wallMs(0) };
-  const line = job.parentJob === '' ? [job] : lineOf(state, job.name);
-  const unproved = line.flatMap(({ name }) => unprovedNodes(state, name, limits.judgedNodes));
+  const unproved = lineOf(state, job.name).flatMap(({ name }) => unprovedNodes(state, name, limits.judgedNodes));
   const proved = findNodes(state, job.name, ({ lastSuccess }) => lastSuccess !== null || job.lastDone === null, 1);
   const verdicts = judgeSome(sources, job, [...new Set([...unproved, ...proved])]);
   const [worst = { state: 'new', forMs: wallMs(0) } satisfies Verdict] = verdicts.toSorted(byUrgency);

@@ -1,0 +1,93 @@
+import { expect, it } from 'vitest';
+import { OperatorGate } from '../../../../../actors/dispatcher/operator-gate.ts';
+import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { findParentNodes } from '../../../../../src/state/runs/chains/parent-nodes.ts';
+import { resultOfCounts } from '../../../../../src/state/runs/explanations/day-words.ts';
+import { notDoneParts } from '../../../../../src/state/runs/not-done/long-lists.ts';
+import { deriveFromPastRuns } from '../../../../../src/state/runs/not-done/past-runs.ts';
+import { lastSuccessMsOf } from '../../../../../src/state/runs/results/last-success.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
+
+const HOUR_MS = 3_600_000;
+
+function start(): StateHarness {
+  const state = new StateHarness();
+  state.adoptRules();
+  return state;
+}
+
+/** Runs the next due time of a job on these nodes. */
+function play(state: StateHarness, job: string, ends: Readonly<Record<string, 'success' | 'failed'>>): void {
+  state.nowMs = wallMs(state.nowMs + HOUR_MS);
+  state.launch(job, 0, Object.keys(ends));
+  for (const attempt of state.running(job)) state.finish(attempt, ends[attempt.node] ?? 'failed');
+}
+
+it.each([
+  [{ failed: 2 }, 'failed'],
+  [{ failed: 1, lost: 1, missed: 1 }, 'failed'],
+  [{ lost: 1, missed: 1 }, 'lost'],
+  [{ missed: 1, stopped: 1 }, 'missed'],
+  [{ stopped: 1 }, 'stopped'],
+  [{ failed: 1, succeeded: 1 }, 'mixed'],
+  [{ failed: 1, repeated: 1 }, 'repeated'],
+])('a day with the runs %j is shown as %s', (counts, result) => {
+  expect(resultOfCounts(counts)).toBe(result);
+});
+
+it("an operator's command fails on a server that doesn't allow it, even if its attempt was assigned there", () => {
+  const state = start();
+  const gate = new OperatorGate(nodeName('n0'));
+  gate.setMembers([{ name: nodeName('n0'), tags: { server: 'true' } }]);
+  state.setJob('report');
+  state.run('report', ['n0']);
+  state.run('report', ['n0'], { params: {}, command: 'cat secrets.key', isByOperator: true });
+  const problems = state.changesOf('attemptOpened').map((opened) => gate.admit(opened.start).secrets?.problem);
+  expect(problems).toEqual([undefined, expect.stringContaining('carillon nodes allow n0')]);
+});
+
+it('an export covers its period again if the application reports a failure after its status 200', () => {
+  const state = start();
+  const url = `http://app/export?since=\${run.last_success}`;
+  state.setJob('export', { concurrency: 'queue', executor: 'http', executorConfig: { url, placeholders: 'strict' } });
+  play(state, 'export', { n0: 'success' });
+  const firstMs = lastSuccessMsOf(state.job('export'));
+  play(state, 'export', { n0: 'success' });
+  expect(lastSuccessMsOf(state.job('export'))).toBe(firstMs + HOUR_MS);
+  const { job, stamp, node } = state.attemptsOfJob('export').at(-1) ?? expect.fail();
+  const report = { outcome: 'failed', output: new TextEncoder().encode('disk full') } as const;
+  state.apply({ type: 'reportResult', nowNs: wallNsOf(state.nowMs), job, stamp, node, report });
+  expect(lastSuccessMsOf(state.job('export'))).toBe(firstMs);
+});
+
+it('a step is shown on all nodes of its parent after a repair of one of them', () => {
+  const state = start();
+  state.setJob('dump');
+  state.setJob('upload', { parentJob: jobName('dump'), placement: 'parent' });
+  play(state, 'dump', { n0: 'success', n1: 'failed' });
+  state.run('dump', ['n1'], { params: {}, node: nodeName('n1') });
+  state.finishAll('dump');
+  const [run = expect.fail()] = state.reader.openRuns(jobName('upload'));
+  expect(findParentNodes(state.reader, state.job('upload'), run)).toEqual(['n0', 'n1']);
+});
+
+it("a job whose latest success is no longer stored doesn't return with an older failure", () => {
+  const state = start();
+  state.setJob('sync');
+  play(state, 'sync', { n0: 'failed' });
+  play(state, 'sync', { n0: 'success' });
+  state.nowMs = wallMs(state.nowMs + HOUR_MS);
+  const success = state.reader.runs(jobName('sync')).at(-1) ?? expect.fail();
+  state.useRules(state.reader.single('ruleLevel') ?? 0, (ledger) => {
+    ledger.runs.remove(success);
+    deriveFromPastRuns(ledger, jobName('sync'), state.nowMs, true);
+  });
+  expect(state.job('sync')).toMatchObject({ status: 'success', failure: null });
+});
+
+it('a short list of runs that are not done is read without pauses', () => {
+  const state = start();
+  state.setJob('load', { latestOnly: false });
+  for (let night = 0; night < 3; night += 1) play(state, 'load', { n0: 'failed' });
+  expect([...notDoneParts(state.reader)].map((part) => part.length)).toEqual([3]);
+});
