@@ -24,6 +24,15 @@ describe('held work takes its turn', () => {
     expect(loads.filter(({ startMs }, at) => startMs < (loads[at - 1]?.endMs ?? 0))).toEqual([]);
   });
 
+  it('and planned runs that are due outside the hours are shown as waiting for them', slow, async () => {
+    const { cluster, save, jumpTo } = await scene();
+    await jumpTo(at('12:00'));
+    await save({ hours });
+    await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann?create', { at: '10s' });
+    await cluster.runFor(120_000);
+    expect(JSON.stringify(await cluster.ask('GET', '/v1/queues'))).toContain('"waits_for":"hours"');
+  });
+
   it('and a backfill outside the hours only opens its first step', slow, async () => {
     const { cluster, save, jumpTo } = await scene();
     await jumpTo(at('12:00', 4));

@@ -6,7 +6,7 @@ import { resultOfCounts } from '../../../../../src/state/runs/explanations/day-w
 import { notDoneParts } from '../../../../../src/state/runs/not-done/long-lists.ts';
 import { deriveFromPastRuns } from '../../../../../src/state/runs/not-done/past-runs.ts';
 import { lastSuccessMsOf } from '../../../../../src/state/runs/results/last-success.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
+import { finishItem, StateHarness } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -90,4 +90,27 @@ it('a short list of runs that are not done is read without pauses', () => {
   state.setJob('load', { latestOnly: false });
   for (let night = 0; night < 3; night += 1) play(state, 'load', { n0: 'failed' });
   expect([...notDoneParts(state.reader)].map((part) => part.length)).toEqual([3]);
+});
+
+it("a reminder that was moved just before its time doesn't start at the former one", () => {
+  const state = start();
+  state.setJob('remind');
+  const key = { job: jobName('remind'), id: 'ann' };
+  const atMs = wallMs(state.nowMs + HOUR_MS);
+  const run = { ...key, atMs, input: null, by: '', failure: '' };
+  state.apply({ type: 'planRun', run, hasKey: true });
+  state.apply({ type: 'setPlannedRun', run: { ...run, atMs: wallMs(atMs + HOUR_MS) }, timeText: '2h' });
+  state.apply({ type: 'startPlannedRuns', nowNs: wallNsOf(atMs), runs: [{ ...key, atMs }] });
+  expect(state.job('remind').openRuns).toBe(0);
+  expect(state.startPlans(atMs + HOUR_MS)).toBe(1);
+});
+
+it('a call that the application has accepted is only awaited until the timeout of its run', () => {
+  const state = start();
+  state.setJob('call', { runTimeout: '1m' });
+  state.run('call', ['n0']);
+  const [attempt = expect.fail()] = state.running('call');
+  const accepted = { ...finishItem(attempt, 'success', '', state.nowMs), resultWithinMs: HOUR_MS };
+  state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items: [accepted] });
+  expect(state.running('call')).toMatchObject([{ state: { untilMs: state.nowMs + 60_000 } }]);
 });
