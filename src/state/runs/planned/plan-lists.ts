@@ -39,8 +39,7 @@ export function* upcomingRefs(state: Reads, job: JobName | null, fromMs = 0, aft
   const first = list + timeKey(fromMs);
   const next = after.startsWith(list) ? `${after}\0` : list;
   const isContinued = next > first;
-  for (const position of keysOf(state, list, isContinued ? next : first))
-    yield { ...parseListKey(position), position };
+  for (const position of keysOf(state, list, isContinued ? next : first)) yield { ...parseListKey(position), position };
 }
 
 /** Whether a client's text can be such a position. */
