@@ -21,13 +21,22 @@ async function runJob(carillon: string, executor: string, config: Readonly<Recor
     const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
     return { code: child.exitCode, stdout, stderr };
   };
-  const job = { name: executor, schedule: '@manually', executor, executor_config: config };
+  const params = [{ name: 'empty', default: '' }];
+  const job = { name: executor, schedule: '@manually', executor, executor_config: config, params };
   const applied = await run('jobs apply --yes -f -', JSON.stringify(job));
   expect(applied.code, applied.stderr).toBe(0);
   const { code } = await run(`jobs run ${executor} --wait`);
   const { stdout: output } = await run(`logs ${executor}`);
   return { success: code === 0, output };
 }
+
+/** `apply` refuses a job that lacks these settings, so they only become empty when it runs. The client then calls nobody. */
+const empty = `\${param.empty}`;
+const emptySettings = {
+  gcppubsub: { project: empty, topic: empty },
+  grpc: { url: empty },
+  kafka: { brokerAddress: empty, topic: empty },
+};
 
 /** A real NATS server and a real RabbitMQ, on loopback, with which the clients of an installation are tested. */
 export class Brokers {
@@ -61,7 +70,7 @@ export class Brokers {
     await this.#expectRabbitMessage(carillon, message);
     for (const executor of ['gcppubsub', 'grpc', 'kafka'] as const) {
       const output = expect.stringContaining(errorsWithoutSettings[executor]);
-      expect(await runJob(carillon, executor, {})).toEqual({ success: false, output });
+      expect(await runJob(carillon, executor, emptySettings[executor])).toEqual({ success: false, output });
     }
   }
 
