@@ -55,12 +55,12 @@ const errorSchema = named('Error', {
 
 export const jsonOf = (schema: Schema): Content => ({ 'application/json': { schema } });
 export const textContent: Content = { 'text/plain': { schema: text } };
-/** A file that is uploaded as the whole body, or in a form. */
+/** A file that is uploaded in a form, or as the whole body. Unless the form comes first, generated TypeScript doesn't compile. */
 export const fileContent: Content = {
-  'application/octet-stream': { schema: { type: 'string', format: 'binary' } },
   'multipart/form-data': {
     schema: { type: 'object', properties: { file: { type: 'string', format: 'binary' } }, required: ['file'] },
   },
+  'application/octet-stream': { schema: { type: 'string', format: 'binary' } },
 };
 export const htmlContent: Content = { 'text/html': { schema: text } };
 
