@@ -55,7 +55,10 @@ const errorSchema = named('Error', {
 
 export const jsonOf = (schema: Schema): Content => ({ 'application/json': { schema } });
 export const textContent: Content = { 'text/plain': { schema: text } };
-/** A file that is uploaded in a form, or as the whole body. Unless the form comes first, generated TypeScript doesn't compile. */
+/**
+ * A file that is uploaded in a form, or as the whole body. Keep the form first: otherwise, the TypeScript client that
+ * openapi-generator writes from our OpenAPI document doesn't compile.
+ */
 export const fileContent: Content = {
   'multipart/form-data': {
     schema: { type: 'object', properties: { file: { type: 'string', format: 'binary' } }, required: ['file'] },

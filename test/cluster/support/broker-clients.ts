@@ -30,7 +30,10 @@ async function runJob(carillon: string, executor: string, config: Readonly<Recor
   return { success: code === 0, output };
 }
 
-/** `apply` refuses a job that lacks these settings, so they only become empty when it runs. The client then calls nobody. */
+/**
+ * A client library rejects empty settings before it connects, which shows that it was loaded. `apply` refuses a job without
+ * these settings, so they come from a parameter whose value is empty.
+ */
 const empty = `\${param.empty}`;
 const emptySettings = {
   gcppubsub: { project: empty, topic: empty },

@@ -24,7 +24,7 @@ describe('held work takes its turn', () => {
     expect(loads.filter(({ startMs }, at) => startMs < (loads[at - 1]?.endMs ?? 0))).toEqual([]);
   });
 
-  it('and planned runs that are due outside the hours are shown as waiting for them', slow, async () => {
+  it('GET /v1/queues says that a planned run waits for the allowed hours of its job', slow, async () => {
     const { cluster, save, jumpTo } = await scene();
     await jumpTo(at('12:00'));
     await save({ hours });
@@ -33,7 +33,7 @@ describe('held work takes its turn', () => {
     expect(JSON.stringify(await cluster.ask('GET', '/v1/queues'))).toContain('"waits_for":"hours"');
   });
 
-  it('and a backfill outside the hours only opens its first step', slow, async () => {
+  it('a backfill of four days outside the allowed hours has one active step', slow, async () => {
     const { cluster, save, jumpTo } = await scene();
     await jumpTo(at('12:00', 4));
     await save({ schedule: '0 23 * * *', hours });

@@ -105,7 +105,7 @@ it("a reminder that was moved just before its time doesn't start at the former o
   expect(state.startPlans(atMs + HOUR_MS)).toBe(1);
 });
 
-it('a call that the application has accepted is only awaited until the timeout of its run', () => {
+it('after the status 202, the result of an HTTP job is only awaited until its run_timeout', () => {
   const state = start();
   state.setJob('call', { runTimeout: '1m' });
   state.run('call', ['n0']);
