@@ -288,7 +288,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const hasGap = event.type === 'following' || !this.#scanned || event.after > this.#knownIndex;
     this.#knownIndex = event.appliedIndex;
     this.#reader.refresh();
-    if (hasGap) this.#scan();
+    // A scan may read a later state than that of this event, so none of the event's changes may be applied after it.
+    if (hasGap || event.changes.some(({ type }) => type === 'timezoneSet')) this.#scan();
     else for (const change of event.changes) this.#followChange(change);
   }
 
@@ -345,10 +346,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   }
 
   #followChange(change: Change): void {
-    if (change.type === 'timezoneSet') {
-      this.#scan();
-      return;
-    }
     if (change.type === 'bulkChangeBegan') this.#bulkChanges.read();
     if (change.type === 'pauseChanged') this.#step({ type: 'pausesChanged', limits: this.#pauseEnds.read() });
     this.#retention.changed(change, this.#context.wallNow());

@@ -101,6 +101,25 @@ describe('the scheduler', () => {
     expect(missed[0]?.gapsMs).toEqual([5_000, 15_000]);
   });
 
+  it('uses the latest schedule of a job if the state is ahead of the changes that it receives', () => {
+    const { state, actor } = scheduler;
+    const eventOf = (change: () => void): SchedulerCommand => {
+      const [known, after] = [state.changes.length, state.reader.appliedIndex()];
+      change();
+      return { type: 'changed', after, appliedIndex: state.reader.appliedIndex(), changes: state.changes.slice(known) };
+    };
+    scheduler.lead();
+    const first = eventOf(() => {
+      state.apply({ type: 'setTimezone', timezone: 'Europe/Berlin', changedAtMs: null });
+      state.setJob('report', { schedule: '@every 1h' });
+    });
+    const second = eventOf(() => state.setJob('report', { schedule: '@every 5s' }));
+    actor.deliver(first);
+    actor.deliver(second);
+    actor.advance(5_000);
+    expect(scheduler.takeDue()).toEqual(['report+5']);
+  });
+
   describe('with more jobs than it reads in one turn', () => {
     const count = schedulerLimits.jobsPerSchedulerTurn + 50;
     beforeEach(() => {
