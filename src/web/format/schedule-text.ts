@@ -50,13 +50,16 @@ const descriptors: Readonly<Record<string, string>> = {
   '@monthly': '0 0 0 1 * *',
 };
 
-/** Converts a schedule to the values of the form's fields. Null if the fields can't express the schedule exactly. */
-export function readRepeat(schedule: string, clockChange = ''): Repeat | null {
+/**
+ * Converts a schedule to the values of the form's fields. Null if the fields can't express the schedule exactly.
+ * `clockChange` is empty while the cluster's default isn't known, which may then be `once`.
+ */
+export function readRepeat(schedule: string, clockChange = 'wall_clock'): Repeat | null {
   const text = descriptors[schedule] ?? schedule;
   const rules = text
     .split(';')
     .filter((part) => part.trim() !== '')
-    .map((part) => readRule(part, clockChange === 'once'));
+    .map((part) => readRule(part, clockChange !== 'wall_clock'));
   const [first] = rules;
   if (first === undefined || first === null) return null;
   if (rules.length === 1) return first;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
+import { clockChangeRules } from '../../../../src/schedule/zone-table.ts';
 import {
   intervalUnits,
   type Repeat,
@@ -16,14 +17,14 @@ import { testRules } from '../../../support/api/api-harness.ts';
 const runs = { numRuns: 300 };
 const context = fc.record({
   timezone: fc.constantFrom('', 'Europe/Berlin'),
-  clockChange: fc.constantFrom('', 'once'),
+  clockChange: fc.constantFrom('', ...clockChangeRules),
 });
 
 /** Returns the next due times, from shortly before daylight saving time begins. */
 function dueTimes(schedule: string, { timezone, clockChange }: { timezone: string; clockChange: string }) {
   const timing = { name: 'a', schedule, timezone, startsAt: null, calendars: null };
   const fromMs = wallMs(Date.parse('2027-03-27T00:00:00Z'));
-  const rule = clockChange === 'once' ? ('once' as const) : null;
+  const rule = clockChangeRules.find((one) => one === clockChange) ?? null;
   const preview = testRules.preview({ ...timing, clockChange: rule }, fromMs, {
     after: instantOfMs(fromMs),
     count: 60,
@@ -90,6 +91,12 @@ describe('the schedule fields of the job form', () => {
     );
     // The number depends on the seed, so the limit is far below the usual one.
     expect(shown).toBeGreaterThan(15);
+  });
+
+  it('"every two hours" only becomes a list of times if a clock change is known to treat both alike', () => {
+    expect(readRepeat('0 0 */2 * * *', 'wall_clock')?.times).toHaveLength(12);
+    expect(readRepeat('0 0 */2 * * *', 'once')).toBeNull();
+    expect(readRepeat('0 0 */2 * * *', '')).toBeNull();
   });
 
   it('form fields have the same values after they were converted to a schedule and back', () => {
