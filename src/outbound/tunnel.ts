@@ -54,11 +54,10 @@ const patience = { factor: 3, maxAnswerMs: 12_000, decay: 0.9 } as const;
 /** An agent splits longer messages. */
 export const PIECE_BYTES = 32 << 10;
 
-/** While a response is missing, `tick` must be called at this interval. A much later call shows that this side stalled. */
+/** While a response is missing, `tick` must be called at this interval. A later call shows that this side is slow. */
 export const TUNNEL_TICK_MS = 500;
 /** A server sends the pings for its idle agents together, at this interval. */
 const IDLE_PING_STEP_MS = 2_000;
-const STALL_MS = 3 * TUNNEL_TICK_MS;
 
 const codecs = {
   hello: bodyCodec(hello),
@@ -208,8 +207,8 @@ export class Tunnel {
     const pausedMs = nowMs - this.#lookedAtMs;
     this.#lookedAtMs = nowMs;
     if (this.#askedAtMs !== null) {
-      // The response may be waiting in the socket, so only the time in which this side was awake counts.
-      if (pausedMs > STALL_MS) this.#askedAtMs = monoMs(this.#askedAtMs + pausedMs);
+      // While this side is suspended or busy, the request or its response may be waiting here. So that time doesn't count.
+      this.#askedAtMs = monoMs(this.#askedAtMs + Math.max(0, pausedMs - TUNNEL_TICK_MS));
       return nowMs < this.#askedAtMs + this.#answerMs;
     }
     if (nowMs >= this.#askAtMs) this.ask(nowMs);

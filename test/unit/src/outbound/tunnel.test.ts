@@ -38,6 +38,18 @@ it.each([
   expect(patienceAfter(handshakeMs, responsesMs)).toBe(expectedMs);
 });
 
+it.each([600, 1_200, 5_000])('a server that only gets to look every %i ms gives an agent as many looks', (lookMs) => {
+  const looksUntilGivenUp = (intervalMs: number): number => {
+    const server = new Tunnel('server', monoMs(0));
+    server.askUrgently(monoMs(0));
+    let looks = 1;
+    while (looks < 100 && server.tick(monoMs(looks * intervalMs))) looks += 1;
+    return looks;
+  };
+  expect(looksUntilGivenUp(lookMs)).toBe(8);
+  expect(looksUntilGivenUp(TUNNEL_TICK_MS)).toBe(8);
+});
+
 /** Plays a minute of a busy agent whose server fails at `failureMs`. Returns the pings, and when the agent gave up. */
 function playRenewals(agents: number, failureMs: number): { pings: number; gaveUpMs: number | null } {
   const [server, agent] = [new Tunnel('server', monoMs(0)), new Tunnel('agent', monoMs(0))];
