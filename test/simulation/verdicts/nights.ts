@@ -17,13 +17,18 @@ export class Nights {
     return Nights.#start(jobs, false);
   }
 
+  /** Like `with`, with further agents. */
+  static withAgents(count: number, ...jobs: readonly object[]): Promise<Nights> {
+    return Nights.#start(jobs, false, count);
+  }
+
   /** Like `with`, for a Carillon that loses work on purpose. */
   static withFault(...jobs: readonly object[]): Promise<Nights> {
     return Nights.#start(jobs, true);
   }
 
-  static async #start(jobs: readonly object[], dropsWork: boolean): Promise<Nights> {
-    const cluster = await Cluster.start({ agents: 0, outbound: 2, dropsWork });
+  static async #start(jobs: readonly object[], dropsWork: boolean, outbound = 2): Promise<Nights> {
+    const cluster = await Cluster.start({ agents: 0, outbound, dropsWork });
     cluster.admitOutbound();
     await cluster.runFor(MEMBERS_SETTLE_MS);
     await cluster.apply(jobs);

@@ -459,3 +459,15 @@ it('a job that has only failed on a node that is then removed has the status of 
   await nights.do('nodes remove o2 --yes');
   expect(await status()).toBe('success');
 });
+
+it('hosts that have recovered do not hide the next one that fails', async () => {
+  const nights = await Nights.withAgents(5, perNode);
+  nights.cluster.script = ({ node }) => ({ fails: node !== 'o5' });
+  await nights.pass();
+  nights.cluster.script = () => ({});
+  await nights.pass();
+  expect(await nights.verdict('dump')).toBe('fine');
+  nights.cluster.script = ({ node }) => ({ fails: node === 'o5' });
+  await nights.pass();
+  expect(await nights.verdict('dump')).toBe('partly_done');
+});

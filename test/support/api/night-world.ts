@@ -18,7 +18,7 @@ import { notDoneRuns } from '../../../src/state/runs/not-done/not-done-reads.ts'
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { compiled } from '../state/schedules.ts';
-import type { StateHarness } from '../state/state-harness.ts';
+import { finishItem, type StateHarness } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
 
 export const MINUTE_MS = 60_000;
@@ -27,7 +27,7 @@ export const MINUTE_MS = 60_000;
 export type Behaviour = (
   job: string,
   date: string,
-) => { readonly fails?: boolean; readonly minutes?: number } | undefined;
+) => { readonly fails?: boolean; readonly hasNothingToDo?: boolean; readonly minutes?: number } | undefined;
 
 /**
  * Chains with real calendars in skipped time. Each attempt passes on the value `JOB=DATE`, and `log` has a line for each one
@@ -158,12 +158,14 @@ export class NightWorld {
     const { date = '' } = fillRunDates({ date: '${run.date:%m-%d %H:%M}' }, this.api.services.rules, dates);
     const values = new ParentRuns(state.reader).of(attempt).flatMap((parent) => Object.entries(parent.values));
     this.log.push([job, date, ...values.map(([name, value]) => `${name}=${value}`)].join(' '));
-    const { fails = false, minutes = 1 } = this.behaviour(job, date) ?? {};
+    const { fails = false, hasNothingToDo = false, minutes = 1 } = this.behaviour(job, date) ?? {};
     const own = { [job]: date + this.mark };
     const end = (): void => {
       this.#ends.delete(stamp);
       const current = state.reader.attempt(jobName(job), attemptIdOf(stamp, node)) ?? attempt;
-      state.finish(current, fails || current.stop !== null ? 'failed' : 'success', '', own);
+      const item = { ...finishItem(current, 'success', '', state.nowMs), hadNothingToDo: true };
+      if (hasNothingToDo) state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items: [item] });
+      else state.finish(current, fails || current.stop !== null ? 'failed' : 'success', '', own);
     };
     this.#ends.set(stamp, { atMs: state.nowMs + minutes * MINUTE_MS, end });
   }

@@ -192,12 +192,11 @@ export const isOfAbsentNodes = ({ state, reason, lacks }: NotDoneRun): boolean =
 /** Returns the oldest record of a full list. A dead host adds one with each run, and these never displace failures. */
 function findDisplaced(ledger: Ledger, added: NotDoneRun): NotDoneRun {
   const mayHaveAbsences = isOfAbsentNodes(added) || ledger.nodeRows.totals(added.job) !== undefined;
-  const prefersAbsences = mayHaveAbsences;
   let displaced: NotDoneRun | undefined;
   ledger.overlay.table('notDone').visit(listOfWork(added.job, added.purpose), (_, one) => {
     const isPreferred = isOfAbsentNodes(one) && !isSameWork(one.purpose, added.purpose);
     if (displaced === undefined || isPreferred) displaced = one;
-    return prefersAbsences && !isPreferred;
+    return mayHaveAbsences && !isPreferred;
   });
   return displaced ?? added;
 }

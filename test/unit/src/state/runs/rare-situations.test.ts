@@ -4,8 +4,10 @@ import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/u
 import { findParentNodes } from '../../../../../src/state/runs/chains/parent-nodes.ts';
 import { resultOfCounts } from '../../../../../src/state/runs/explanations/day-words.ts';
 import { notDoneParts } from '../../../../../src/state/runs/not-done/long-lists.ts';
+import { limits } from '../../../../../src/state/runs/not-done/not-done-ledger.ts';
 import { deriveFromPastRuns } from '../../../../../src/state/runs/not-done/past-runs.ts';
 import { lastSuccessMsOf } from '../../../../../src/state/runs/results/last-success.ts';
+import { NightWorld } from '../../../../support/api/night-world.ts';
 import { finishItem, StateHarness } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
@@ -113,4 +115,29 @@ it('after the status 202, the result of an HTTP job is only awaited until its ru
   const accepted = { ...finishItem(attempt, 'success', '', state.nowMs), resultWithinMs: HOUR_MS };
   state.apply({ type: 'finish', nowNs: wallNsOf(state.nowMs), items: [accepted] });
   expect(state.running('call')).toMatchObject([{ state: { untilMs: state.nowMs + 60_000 } }]);
+});
+
+it('a job that has failed more often than its list holds still has the number after an undone deletion', () => {
+  const world = new NightWorld('2027-03-01T00:30:00Z').save('load', { schedule: '@hourly', latest_only: false });
+  world.behaviour = () => ({ fails: true });
+  world.pass(60 * (limits.notDoneDueTimes + 5));
+  const unlisted = () => world.state.job('load').notDone?.counted.reduce((sum, { runs }) => sum + runs, 0);
+  expect(unlisted()).toBe(5);
+  const by = { who: 'ann', from: '127.0.0.1', atMs: world.state.nowMs };
+  world.state.apply({ type: 'deleteJob', name: jobName('load'), by, keepsFormer: true });
+  expect(world.ask('POST', '/v1/jobs/load/changes/latest/undo')[0]).toBeLessThan(300);
+  expect(unlisted()).toBe(5);
+});
+
+it('a poll that is repeated and finds nothing frees all the steps that its failure had blocked', () => {
+  const world = new NightWorld('2027-03-01T00:00:00Z')
+    .save('poll', { schedule: '0 0 1 * * *', executor_config: { command: 'fetch', nothing_to_do_codes: '75' } })
+    .save('load', { after: { jobs: ['poll'] } })
+    .save('mail', { after: { jobs: ['load'] } });
+  world.behaviour = () => ({ fails: true });
+  world.until('2027-03-01T02:00Z');
+  expect(world.notDone()).toEqual(['load 03-01 blocked', 'mail 03-01 blocked', 'poll 03-01 failed']);
+  world.behaviour = () => ({ hasNothingToDo: true });
+  world.rerun({ not_repeated: true });
+  expect([world.pass(10), world.notDone()]).toEqual([['poll 03-01 01:00'], []]);
 });

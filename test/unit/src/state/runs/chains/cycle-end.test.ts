@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { jobName } from '../../../../../../src/common/units.ts';
+import { notDoneRuns } from '../../../../../../src/state/runs/not-done/not-done-reads.ts';
 import { NightWorld } from '../../../../../support/api/night-world.ts';
 
 // 1 March 2027 is a Monday.
@@ -88,6 +90,17 @@ describe('a cycle without the result of a parent', () => {
     expect(world.ask('POST', '/v1/schedule-pauses', pause)[0]).toBe(201);
     world.until('2027-03-03T22:00Z');
     expect(world.notDone()).toEqual(listed);
+  });
+
+  it('is listed once if the leader is disabled after the other parents have run, and keeps their results', () => {
+    const world = join(['o', 'p']).save('q', { schedule: '0 45 1 * * *' }).save('weekly', { schedule: '0 0 3 * * 2' });
+    world.save('r', follows('o', 'p', 'q', 'weekly'));
+    world.until('2027-03-02T02:00Z');
+    world.save('weekly', { disabled: true });
+    expect([of('r', world.until('2027-03-02T22:00Z')), world.notDone()]).toEqual([[], ['r 03-02 blocked']]);
+    const [listed] = notDoneRuns(world.state.reader, jobName('r'));
+    expect(listed?.blockedBy.map(({ job }) => job)).toEqual(['weekly']);
+    expect(listed?.follows?.map(({ job }) => job).sort()).toEqual(['o', 'p', 'q']);
   });
 
   it('is quiet while a poll finds nothing, and can be repaired once it has found its file too late', () => {
