@@ -7,6 +7,18 @@ vi.setConfig({ testTimeout: 300_000 });
 const perNode = { ...dump, per_node: true };
 const onServer = { name: 'dump', schedule: dump.schedule, command: 'dump', node: 's1' };
 
+it('hosts that have recovered do not hide the next one that fails', async () => {
+  const nights = await Nights.withAgents(5, perNode);
+  nights.cluster.script = ({ node }) => ({ fails: node !== 'o5' });
+  await nights.pass();
+  nights.cluster.script = () => ({});
+  await nights.pass();
+  expect(await nights.verdict('dump')).toBe('fine');
+  nights.cluster.script = ({ node }) => ({ fails: node === 'o5' });
+  await nights.pass();
+  expect(await nights.verdict('dump')).toBe('partly_done');
+});
+
 describe('a job with per_node that has no matching node', () => {
   it('is missed and reported in the first night, and its deadline applies', async () => {
     const nights = await Nights.with({ ...perNode, notify: { done_by: '06:00' } });
@@ -458,16 +470,4 @@ it('a job that has only failed on a node that is then removed has the status of 
   await nights.switchOff('o2');
   await nights.do('nodes remove o2 --yes');
   expect(await status()).toBe('success');
-});
-
-it('hosts that have recovered do not hide the next one that fails', async () => {
-  const nights = await Nights.withAgents(5, perNode);
-  nights.cluster.script = ({ node }) => ({ fails: node !== 'o5' });
-  await nights.pass();
-  nights.cluster.script = () => ({});
-  await nights.pass();
-  expect(await nights.verdict('dump')).toBe('fine');
-  nights.cluster.script = ({ node }) => ({ fails: node === 'o5' });
-  await nights.pass();
-  expect(await nights.verdict('dump')).toBe('partly_done');
 });

@@ -141,3 +141,16 @@ it('a poll that is repeated and finds nothing frees all the steps that its failu
   world.rerun({ not_repeated: true });
   expect([world.pass(10), world.notDone()]).toEqual([['poll 03-01 01:00'], []]);
 });
+
+it('a join no longer waits for a poll that was repeated after its success, and has found nothing', () => {
+  const world = new NightWorld('2027-03-01T00:00:00Z')
+    .save('poll', { schedule: '0 0 1 * * *', executor_config: { command: 'fetch', nothing_to_do_codes: '75' } })
+    .save('load', { after: { jobs: ['poll'] } })
+    .save('rates', { schedule: '0 0 5 * * *' })
+    .save('sum', { after: { jobs: ['load', 'rates'] } });
+  world.until('2027-03-01T02:00Z');
+  world.behaviour = (job) => ({ hasNothingToDo: job === 'poll' });
+  world.rerun({ step: { job: 'poll', for: '2027-03-01' } });
+  const started = world.until('2027-03-01T06:00Z').map((line) => line.split(' ')[0]);
+  expect([started, world.notDone()]).toEqual([['poll', 'rates', 'sum'], []]);
+});
