@@ -99,7 +99,7 @@ describe('a cycle without the result of a parent', () => {
     world.save('weekly', { disabled: true });
     expect([of('r', world.until('2027-03-02T22:00Z')), world.notDone()]).toEqual([[], ['r 03-02 blocked']]);
     const [listed] = notDoneRuns(world.state.reader, jobName('r'));
-    expect(listed?.blockedBy.map(({ job }) => job)).toEqual(['weekly']);
+    expect(listed?.blockedBy?.map(({ job }) => job)).toEqual(['weekly']);
     expect(listed?.follows?.map(({ job }) => job).sort()).toEqual(['o', 'p', 'q']);
   });
 
