@@ -7,7 +7,7 @@ export const limits = {
 
 export interface JobText {
   readonly json: string;
-  /** The permanent ID of the job. Undefined if it has none yet, because an earlier release has created the job. */
+  /** The permanent ID of the job. */
   readonly id: string | undefined;
   /** Set if it is known that those who can't change the job get the same text. */
   readonly isForViewers?: true;

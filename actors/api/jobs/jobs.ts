@@ -337,8 +337,8 @@ class JobTexts {
       json: view === undefined ? json : withProperties(json, view.keys),
       id: state.get('jobIds', job.name),
     };
-    // A job of an earlier release gets its ID later, without another change. A view also changes without its job.
-    if (this.#wantsSecrets || text.id === undefined || view !== undefined) return text;
+    // A view can change without its job.
+    if (this.#wantsSecrets || view !== undefined) return text;
     if (mayChangeJob(this.#caller, job.name)) store(text);
     else if (shown === whole) store({ ...text, isForViewers: true });
     return text;

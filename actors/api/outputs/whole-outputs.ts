@@ -36,7 +36,7 @@ export function findWholeOutput(
   done: Done<OutputFile>,
 ): void {
   requests.readOutput({ id: attemptIdOf(stamp, node), offset: 0, maxBytes: 0 }, SIZE_TIMEOUT_MS, (read) => {
-    const away = `Only the node ${node} can have the whole output, but it is offline or was removed, doesn't respond, or runs an older release`;
+    const away = `Only the node ${node} can have the whole output, but it is offline, was removed, or doesn't respond`;
     const gone = `The node ${node} doesn't have the whole output. It may have exceeded --whole-output-mib, --whole-output-days or the free disk space`;
     if (!read.ok) done(failure('output_node_away', away));
     else if (read.value === null) done(failure('whole_output_gone', gone));

@@ -56,7 +56,6 @@ export const requester = record({
   who: text(),
   from: text(),
   atMs: amount<WallMs>(),
-  /** Only set under the rules of release 0.12, because earlier servers would drop it. */
   runnable: runnableJobs,
   /** Set if the requester is not an admin. */
   isOperator: later(constant(true)),

@@ -6,7 +6,8 @@ import type { Ledger } from '../machine/ledger.ts';
 import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
 import { openProblems } from '../problems/problem-reads.ts';
 import { reviewCycles } from '../runs/chains/changed-joins.ts';
-import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
+import { allUndoneTotals, beforeTime } from '../runs/not-done/undone-plans.ts';
+import { addToSweep } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { recordFormerOperators } from './former-operators.ts';
@@ -53,6 +54,12 @@ export function adoptRules(
     for (const pause of ledger.pauses.all) ledger.pauses.put(upgradePause(pause));
     if (atUpgrade !== undefined) moveToOwnZones(ledger, atUpgrade, index, out);
   }
+}
+
+/** Under the rules of release 0.11, children don't copy the results of their parents. */
+function copyResultsInSteps(ledger: Ledger): void {
+  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads))
+    if (withoutCopies > 0) addToSweep(ledger, job, { copiesAfter: beforeTime(0) });
 }
 
 function markProblemsAsTold(ledger: Ledger, index: LogIndex): void {

@@ -60,7 +60,7 @@ export const pausedJob = record({
   isOwed: flag,
   /** The parent runs that would have triggered the job. Undefined if it was due by its own schedule. */
   follows: later(listOf(parentEnd)),
-  /** Undefined if release 0.7 has stored the record. */
+  /** Undefined if the job wasn't due. For a run that is owed, the default is the purpose of `dueMs`. */
   purpose: later(runPurpose),
   /** Only if release 0.8 has kept a delivery for the end of the pause. */
   input: later(runInput),

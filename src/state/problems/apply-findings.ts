@@ -22,7 +22,7 @@ import type {
 export function applyNodeFinding({ problems }: Ledger, { node, tags, end, sinceMs }: NodeFinding, nowMs: WallMs): void {
   const cause = causeOf('node_down', { node });
   const latest = tags === null ? problems.latest(cause) : problems.withCause(cause, sinceMs ?? nowMs);
-  // Release 0.9 ended the problem of a dead node after a day. That the node is still down is no relapse.
+  // A node that has been down for long is no relapse of a problem that has ended meanwhile.
   const problem = sinceMs !== undefined && latest?.resolvedMs != null ? problems.create(cause, sinceMs) : latest;
   if (problem === undefined) return;
   // The leader can notice that a node is gone before its removal is recorded.

@@ -300,10 +300,7 @@ function timesOfRange(
   return Array.from({ length }, (_, at) => wallMs(firstMs + stepMs * (first + at)));
 }
 
-/**
- * Computes missed due times with the current schedule, because releases before 0.5.0 haven't stored the schedule that was
- * in force.
- */
+/** An uneven range only has its first and last due time. The others are computed with the job's current schedule. */
 function dueTimesOf(
   { rules, onUnknownTimes }: PastRunSources,
   job: PastJob,

@@ -47,7 +47,7 @@ export const plannedStep = record({
   follows: later(listOf(parentEnd)),
   /** See `startedBy`. */
   repeats: later(long<Stamp>()),
-  /** Undefined if a server of release 0.7 has planned the step. */
+  /** By default, the step repeats the work of `repeats`, or that of its scheduled time. */
   purpose: later(runPurpose),
 });
 export type PlannedStep = Static<typeof plannedStep>;

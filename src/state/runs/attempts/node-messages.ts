@@ -231,7 +231,7 @@ export const workerEvents = {
     /** True if the attempt must not be retried. */
     isFinal: optional(flag),
     ...optionalFields(resultDetails),
-    // The values are not sorted, as in earlier releases.
+    // Only stored maps have to be sorted.
     values: optional(stringMap),
   },
 };

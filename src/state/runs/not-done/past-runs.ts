@@ -23,8 +23,8 @@ import { notDoneStates } from './records.ts';
 
 /**
  * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after the
- * restore of a backup from before 0.11, after an undone deletion, and by the conversion. Can be called again when more runs have been restored. `hasList`: whether the list was
- * saved, which earlier releases didn't do.
+ * restore of a backup from before 0.11, after an undone deletion, and by the conversion. Can be called again when more runs
+ * have been restored. `hasList`: whether the list was saved.
  */
 export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs, hasList = false): void {
   const { reads } = ledger.runs;

@@ -88,16 +88,16 @@ export function planDismissed(stores: PlanStores, job: JobName, work: RunPurpose
     stores.plans.change(settled, 'annotate', { ...settled.run, plan: { ...settled.run.plan, endedBy } });
 }
 
-/** Called when an attempt has done work from the saved list of a deleted job. Release 0.11 keeps the earlier result. */
+/** Called when an attempt has done work from the saved list of a deleted job. */
 export function planDoneAfterDeletion(
   stores: PlanStores,
   jobId: string,
   work: RunPurpose,
-  done: { readonly by: Stamp; readonly atMs: WallMs } | null,
+  done: { readonly by: Stamp; readonly atMs: WallMs },
 ): void {
   const before = endedPlanFor(stores, jobId, work);
   if (before?.state !== 'not_done') return;
-  stores.plans.change(before, 'settle', done === null ? before.run : asSettled(before.run, done.atMs, done.by));
+  stores.plans.change(before, 'settle', asSettled(before.run, done.atMs, done.by));
 }
 
 function endedPlanFor({ reads }: PlanStores, jobId: string, work: RunPurpose): Plan | undefined {

@@ -8,7 +8,7 @@ import { dropsPlanned, type SchedulePause } from '../../pauses/records.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork, planKeyOf } from '../launch/purposes.ts';
 import { type Lists, shortLists } from '../not-done/not-done-reads.ts';
-import { allUndoneTotals, beforeTime } from '../not-done/undone-plans.ts';
+import { beforeTime } from '../not-done/undone-plans.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork, WorkRef } from '../records.ts';
 import { countUpcoming, hasDuePlans } from './plan-lists.ts';
@@ -162,12 +162,6 @@ export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName):
   return lists;
 }
 
-/** Called when the cluster leaves the rules of release 0.11, whose children don't copy the results of their parents. */
-export function copyResultsInSteps(ledger: Ledger): void {
-  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads))
-    if (withoutCopies > 0) addToSweep(ledger, job, { copiesAfter: beforeTime(0) });
-}
-
-/** Until that sweep is complete, the parents of the job keep all of their runs. */
+/** While a sweep copies the results of parents into the listed work of a job, these parents keep all of their runs. */
 export const isCopyingResults = (reads: Reads, { name, notDone }: JobRecord): boolean =>
   notDone !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;
