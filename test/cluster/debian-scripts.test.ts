@@ -79,7 +79,8 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
       `Package: carillon\nVersion: ${version}\nArchitecture: all\nMaintainer: a <a@b>\nDescription: a\n`,
     );
     const textOf = (name: string): string => readFileSync(path.join(settings, name), 'utf8');
-    folder.write(`${source}/usr/share/carillon/package-steps`, textOf('package-steps'));
+    for (const name of ['package-steps', 'job-directory.conf'])
+      folder.write(`${source}/usr/share/carillon/${name}`, textOf(name));
     folder.write(`${source}/usr/lib/carillon/bin/carillon`, textOf('../../../bin/carillon'));
     execFileSync('chmod', ['755', path.join(folder.path, source, 'usr/lib/carillon/bin/carillon')]);
     folder.write(`${source}/usr/lib/carillon/bin/carillon.cjs`, program);
@@ -169,6 +170,22 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
       execFileSync('chmod', ['755', path.join(folder.path, 'root/usr/sbin/policy-rc.d')]);
       expect([dpkg('--install', build('2')), dpkg('--remove', 'carillon')]).toEqual([0, 0]);
       expect(read('calls')).not.toMatch(/stop|start|--now/);
+    },
+  );
+
+  it.each([
+    ['no data', [], true],
+    ['the data of this release', ['log/data.mdb', 'first-release'], true],
+    ['data among which jobs may have files', ['log/data.mdb'], false],
+  ])(
+    'a user that exists before the installation, with %s, gets a folder for jobs if it needs one',
+    (_, files, gets) => {
+      expect(dpkg('--purge', 'carillon')).toBe(0);
+      folder.write('bin/getent', '#!/bin/sh\necho carillon:x:900:900::/home/carillon:/bin/sh\n');
+      for (const file of files) folder.write(`root/var/lib/carillon/${file}`, '');
+      expect(dpkg('--install', build('2'))).toBe(0);
+      const dropIn = 'root/etc/systemd/system/carillon.service.d/10-job-directory.conf';
+      expect(existsSync(path.join(folder.path, dropIn))).toBe(gets);
     },
   );
 
