@@ -24,9 +24,9 @@ if [ "${1-}" != inside ]; then
   mkdir "$work/root/opt/carillon"
   tar -xzf packages/carillon-*-linux-"$node".tar.gz -C "$work/root/opt/carillon" --strip-components=1
   # The old package is a copy with a lower version, and with a file that the new package no longer contains.
-  # The home of its user is the data directory, as on hosts that have been upgraded many times.
+  # Its jobs start in the data directory, which is also their home, as on hosts that have been upgraded many times.
   dpkg-deb --raw-extract "${OLD_PACKAGE:-$work/root/new.deb}" "$work/old"
-  sed -i 's,--home-dir /var/lib/carillon-jobs,--home-dir /var/lib/carillon,' "$work/old/DEBIAN/postinst"
+  sed -i 's,--home-dir /var/lib/carillon-jobs,--home-dir /var/lib/carillon,; /" job-directory/s/sh /: /' "$work/old/DEBIAN/postinst"
   sed -i 's/^Version: .*/Version: 0.2.0~before/' "$work/old/DEBIAN/control"
   touch "$work/old/usr/lib/carillon/gone"
   dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
@@ -111,7 +111,7 @@ cluster() {
     for node in $nodes; do kill -0 "$node" || { cat "$root/log" >&2; exit 1; }; done
     sleep 0.2
   done
-  printf 'name: three\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  command: echo rings\n' |
+  printf 'name: three\nschedule: "@manually"\ntags: { region: "global:1" }\nexecutor: shell\nexecutor_config:\n  command: echo rings\n' |
     debian "$1" jobs apply --api http://127.0.0.2:8080 --yes -f -
   debian "$1" jobs run three --wait
   holds "a job runs in a cluster of three ($1)" [ "$(debian "$1" logs three --api http://127.0.0.3:8080)" = rings ]
@@ -128,6 +128,10 @@ holds 'systemd accepts the unit' systemd-analyze --root="$root" verify carillon.
 holds 'only the user of the service can read the settings' \
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
 echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
+# The node must look as if an early release had created it.
+start
+stop
+rm -f "$root/var/lib/carillon/first-release"
 start
 holds 'a job runs as the user of the service' [ "$(job hello 'echo a >report; echo b >~/.netrc; id -un')" = carillon ]
 stop
