@@ -30,7 +30,7 @@ version=$(dpkg-deb --field "$work"/packages/*.deb Version)
 newer=${version%.*}.$((${version##*.} + 1))
 bundle="$work"/newer/usr/lib/carillon/dist/bundle
 mv "$bundle/chunks" "$bundle/newer-chunks"
-find "$bundle" -name '*.js' -exec sed -i -e 's,/chunks/,/newer-chunks/,g' -e "/version[^ ]* = /s/\"$version\"/\"$newer\"/" {} +
+find "$bundle" -name '*.js' -exec sed -i -e 's,/chunks/,/newer-chunks/,g' -e "s/$version/$newer/g" {} +
 sed -i "s/^Version: .*/Version: $newer/" "$work"/newer/DEBIAN/control
 dpkg-deb --root-owner-group -Zzstd -z1 --build "$work"/newer "$root/opt/newer.deb"
 cp "$work"/packages/*.rpm "$root/opt/carillon.rpm"
