@@ -36,6 +36,7 @@ function fillImage(folder: string): void {
   mkdirSync(path.join(folder, 'carillon'), { recursive: true });
   execFileSync('cp', ['--archive', '--parents', ...files, path.join(folder, 'carillon')], options);
   execFileSync('ln', ['-s', '/data', path.join(folder, 'carillon/carillon.data')]);
+  execFileSync('install', ['-d', '-m', '1777', path.join(folder, 'jobs')]);
 }
 
 /** Simulates pods with processes. Each has the root folder of the image and its own network address. */
