@@ -411,8 +411,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
         this.#ports.executors.get(effect.executor)?.release?.(effect.id);
         this.#archive?.release(effect.id);
         break;
-      case 'settled':
-        this.#ports.executors.get(effect.executor)?.settled?.(effect.id);
+      case 'removeTraces':
+        this.#ports.executors
+          .get(effect.executor)
+          ?.removeTraces?.(effect.traces, () => this.#enter({ type: 'tracesRemoved', id: effect.id }));
         break;
       case 'guard':
         if (this.#epoch !== null) this.#ports.guard.extend(effect.leaseMs, this.#epoch);

@@ -109,6 +109,7 @@ const entry = record({
   end: nullable(workEnd),
   job: added(nullable(text<JobName>()), () => null),
   needsLease: later(flag, undefined, false),
+  cluster: later(text()),
 });
 
 const followed = record({

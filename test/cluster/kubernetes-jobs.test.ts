@@ -40,7 +40,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     expect(await resultOf(good)).toEqual({ error: '', output: 'backup: 5$\n' });
     expect(await resultOf(bad)).toEqual({ error: 'exit status 3', output: 'no\n' });
     expect(await resultOf(allowed)).toEqual({ error: '', output: '' });
-    for (const { request } of [good, bad, allowed]) executor.settled?.(request.executionId);
+    runs.settle();
     await untilNothingIsLeft();
   });
 
@@ -164,7 +164,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     expect(await resultOf(run)).toEqual({ error: '', output: 'x\n' });
     const elsewhere = start(executor, { image: 'busybox', namespace: 'default' });
     expect((await resultOf(elsewhere)).error).toMatch(/^kubernetes: .*cannot create resource "jobs"/);
-    executor.settled?.(run.request.executionId);
+    runs.settle();
     const left = () => cluster.list('/api/v1/namespaces/batch/secrets');
     await waitUntil(async () => (await left()).length === 0, { what: 'the secret is deleted' });
   });

@@ -12,7 +12,7 @@ import {
 } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
-import type { ExecutorResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutorResult, OutsideTraces } from '../../../src/state/jobs/executors.ts';
 import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { closingLine, encodeText, lineAfter, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
@@ -88,6 +88,12 @@ export const entryOf = ({ id, job, executor }: AttemptStart, startedAtNs: WallNs
   const entry = { id, job, executor, startedAtNs, process: null, end: null };
   return isLeased ? { ...entry, needsLease: true } : entry;
 };
+
+/** Null if the attempt has not created or found a Kubernetes Job. */
+export function tracesOf({ id, job, cluster = '', end }: JournalEntry): OutsideTraces | null {
+  if (job === null || end?.pod === undefined) return null;
+  return { executionId: id, jobName: job, cluster, namespace: end.pod.namespace };
+}
 
 /**
  * Whether the attempt may only run while the node has a lease. Without one, the leader may assume that the attempt

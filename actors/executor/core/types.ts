@@ -1,5 +1,5 @@
 import type { AttemptId, Epoch, JobName, NodeName, Term, WallNs } from '../../../src/common/units.ts';
-import type { ExecutorResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
+import type { ExecutorResult, OutsideTraces, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { AttemptStart } from '../../../src/state/machine/changes.ts';
 import type {
   FinishedWork,
@@ -25,6 +25,8 @@ export interface JournalEntry {
   readonly end: WorkEnd | null;
   /** True if the attempt may only run while the node has a lease. */
   readonly needsLease?: boolean;
+  /** The Kubernetes cluster in which the attempt has ended, if its job names one. */
+  readonly cluster?: string;
 }
 
 export type WorkEnd = Omit<FinishedWork, 'id' | 'job' | 'startedAtNs'>;
@@ -142,6 +144,7 @@ export type WorkerInput =
   | { readonly type: 'output'; readonly id: AttemptId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: AttemptId; readonly progress: OutsideProgress }
   | EndedInput
+  | { readonly type: 'tracesRemoved'; readonly id: AttemptId }
   /**
    * The node shuts down. Running attempts get `drainMs` to finish, by default the configured time. When all
    * attempts have ended and the journal is written, the worker returns the effect `stopped`.
@@ -162,8 +165,8 @@ export type WorkerEffect =
   | { readonly type: 'halt'; readonly id: AttemptId; readonly graceMs: number }
   /** Only for `outsideExecutors`: stop watching the attempt, but let it continue. */
   | { readonly type: 'release'; readonly id: AttemptId; readonly executor: string }
-  /** Only for `outsideExecutors`: the result of the attempt is committed. */
-  | { readonly type: 'settled'; readonly id: AttemptId; readonly executor: string }
+  /** Only for `outsideExecutors`, when the result of the attempt is committed. Reply with `tracesRemoved`. */
+  | { readonly type: 'removeTraces'; readonly id: AttemptId; readonly executor: string; readonly traces: OutsideTraces }
   /**
    * In `leaseMs`, the guard and the keepers must stop the attempts that need a lease, unless they receive another
    * message before. Null if there are none, or if the lease has no end.

@@ -46,6 +46,7 @@ import {
   reportOf,
   type StopCause,
   type TrackedAttempt,
+  tracesOf,
   trackedFrom,
 } from './tracked-attempts.ts';
 import type {
@@ -305,9 +306,10 @@ export class Worker {
     );
     this.#starts = new StartQueue(options.processExecutors);
     // The leader lets this node or another one watch the attempts that run outside of the nodes again.
-    const isOutside = ({ executor }: JournalEntry): boolean => options.outsideExecutors.has(executor);
-    for (const { id } of contents.entries.filter(isOutside)) this.#journal.add({ type: 'forget', id });
-    const own = contents.entries.filter((entry) => !isOutside(entry));
+    const runsOutside = ({ executor, end }: JournalEntry): boolean =>
+      end === null && options.outsideExecutors.has(executor);
+    for (const { id } of contents.entries.filter(runsOutside)) this.#journal.add({ type: 'forget', id });
+    const own = contents.entries.filter((entry) => !runsOutside(entry));
     this.#attempts = new Map(own.map((entry) => [entry.id, trackedFrom(entry)]));
   }
 
@@ -370,6 +372,9 @@ export class Worker {
         break;
       case 'ended':
         this.#ended(input, now, out);
+        break;
+      case 'tracesRemoved':
+        this.#journal.addLazily({ type: 'forget', id: input.id }, now.monoMs);
         break;
       case 'adopt':
         for (const attempt of input.attempts) this.#adopt(attempt, now);
@@ -682,8 +687,10 @@ export class Worker {
       const held = this.#attempts.get(id);
       if (held === undefined || isOpen(held.phase)) continue;
       this.#attempts.delete(id);
-      if (this.#isOutside(held)) out.push({ type: 'settled', id, executor: held.entry.executor });
-      this.#journal.addLazily({ type: 'forget', id }, now.monoMs);
+      // While the journal has the result, a later process would report it again, and then remove the traces.
+      const traces = this.#isOutside(held) ? tracesOf(held.entry) : null;
+      if (traces === null) this.#journal.addLazily({ type: 'forget', id }, now.monoMs);
+      else out.push({ type: 'removeTraces', id, executor: held.entry.executor, traces });
       this.#seen.endCommitted(id);
       // The deleted journal record may have been the only one with the highest stamp (launch number). So this stamp is
       // now stored in the record about the leader.
@@ -766,8 +773,9 @@ export class Worker {
     const waitedNs = BigInt(result.measured?.connectionWaitMs ?? 0) * 1_000_000n;
     const startedAtNs = wallNs(held.entry.startedAtNs + waitedNs);
     const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: endedAt.wallNs });
+    const entry = result.cluster === undefined ? held.entry : { ...held.entry, cluster: result.cluster };
     this.#finish(
-      waitedNs === 0n ? held.entry : { ...held.entry, startedAtNs },
+      waitedNs === 0n ? entry : { ...entry, startedAtNs },
       isTimed ? { ...ending, outputTimes: clock.packed(result.droppedBytes) } : ending,
       endedAt,
       out,

@@ -58,7 +58,7 @@ export const keeperOrder = tagged({
 export type KeeperOrder = Static<typeof keeperOrder>;
 
 /** The keeper turns `hadEndedBeforeStop` into `stoppedBy`. */
-const result = struct<Omit<ExecutorResult, 'hadEndedBeforeStop'>>({
+const result = struct<Omit<ExecutorResult, 'hadEndedBeforeStop' | 'cluster'>>({
   success: flag,
   error: text(),
   output: bytes,

@@ -111,8 +111,8 @@ export class KubernetesAttempt implements AttemptHandle {
     this.#over.signal.addEventListener('abort', () => this.#wake());
   }
 
-  /** Runs the Job. Returns false if the attempt was released before its end. */
-  async run(): Promise<boolean> {
+  /** Runs the Job, until it ends or the attempt is released. */
+  async run(): Promise<void> {
     // Waits for a moment, because `ended` must not be called before `start` has returned.
     await Promise.resolve();
     const {
@@ -123,10 +123,11 @@ export class KubernetesAttempt implements AttemptHandle {
     } = await this.#run().catch(
       (thrown: unknown): Outcome => ({ error: `kubernetes: ${thrown instanceof Error ? thrown.message : thrown}` }),
     );
-    if (this.#isReleased) return false;
+    if (this.#isReleased) return;
     const pod = await this.#facts();
-    if (this.#isReleased) return false;
+    if (this.#isReleased) return;
     this.#over.abort();
+    const { cluster } = this.#request.config;
     this.#events.ended({
       success: error === '',
       error,
@@ -134,9 +135,9 @@ export class KubernetesAttempt implements AttemptHandle {
       way,
       ...this.written(),
       ...(pod === null ? {} : { pod }),
+      ...(cluster === undefined ? {} : { cluster }),
       ...(isFinal ? { isFinal } : {}),
     });
-    return true;
   }
 
   stop(graceMs: number): void {
@@ -152,10 +153,6 @@ export class KubernetesAttempt implements AttemptHandle {
 
   written(): Pick<ExecutorResult, 'output' | 'droppedBytes'> {
     return { output: this.#output.bytes(), droppedBytes: this.#output.droppedBytes };
-  }
-
-  async remove(signal: AbortSignal): Promise<void> {
-    await this.#job?.remove(signal);
   }
 
   get #isStopping(): boolean {

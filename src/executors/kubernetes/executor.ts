@@ -1,8 +1,16 @@
 import { setMaxListeners } from 'node:events';
-import type { AttemptEvents, AttemptHandle, AttemptRequest, Executor } from '../../state/jobs/executors.ts';
+import type {
+  AttemptEvents,
+  AttemptHandle,
+  AttemptRequest,
+  Executor,
+  OutsideTraces,
+} from '../../state/jobs/executors.ts';
 import { type AccessOptions, readAccess } from './access.ts';
 import { type AttemptOptions, KubernetesAttempt } from './attempt.ts';
 import { KubernetesClient } from './client.ts';
+import { kubernetesJobName } from './job-manifest.ts';
+import { JobRequests } from './job-requests.ts';
 
 const limits = {
   /** How long the address and certificates of a cluster are used before they are read again. */
@@ -18,8 +26,6 @@ export const createKubernetesExecutor = (options: KubernetesExecutorOptions): Ex
 class KubernetesExecutor implements Executor {
   readonly #options: KubernetesExecutorOptions;
   readonly #running = new Map<string, KubernetesAttempt>();
-  /** Attempts whose result isn't committed yet. Until then, another agent may need their Jobs. */
-  readonly #ended = new Map<string, KubernetesAttempt>();
   readonly #clients = new Map<string, { readonly client: Promise<KubernetesClient>; readonly untilMs: number }>();
   readonly #closing = new AbortController();
 
@@ -33,22 +39,23 @@ class KubernetesExecutor implements Executor {
     const { executionId: attemptId } = request;
     const attempt = new KubernetesAttempt(request, events, this.#options, (cluster) => this.#client(cluster));
     this.#running.set(attemptId, attempt);
-    void attempt.run().then((hasEnded) => {
-      this.#running.delete(attemptId);
-      if (hasEnded) this.#ended.set(attemptId, attempt);
-    });
+    void attempt.run().then(() => this.#running.delete(attemptId));
     return attempt;
   }
 
   release(attemptId: string): void {
     this.#running.get(attemptId)?.release();
-    this.#ended.delete(attemptId);
   }
 
-  settled(attemptId: string): void {
-    const attempt = this.#ended.get(attemptId);
-    this.#ended.delete(attemptId);
-    void attempt?.remove(this.#closing.signal);
+  /** If the Job can't be deleted, Kubernetes deletes it later. */
+  removeTraces(traces: OutsideTraces, done: () => void): void {
+    const { signal } = this.#closing;
+    void this.#client(traces.cluster)
+      .then((client) => new JobRequests(client, traces.namespace, kubernetesJobName(traces), signal).remove())
+      .catch(() => undefined)
+      .then(() => {
+        if (!signal.aborted) done();
+      });
   }
 
   close(done: () => void): void {

@@ -132,10 +132,9 @@ export class JobRequests {
     return refusal;
   }
 
-  /** Deletes the Job, its pod and its Secret. If this is refused, Kubernetes deletes them later. */
-  async remove(signal: AbortSignal): Promise<void> {
-    const call = { method: 'DELETE', path: this.#job, body: { propagationPolicy: 'Background' } } as const;
-    await this.client.call(call, signal).catch(() => undefined);
+  /** Deletes the Job, its pod and its Secret. */
+  async remove(): Promise<void> {
+    await this.#call({ method: 'DELETE', path: this.#job, body: { propagationPolicy: 'Background' } });
   }
 
   #call(call: Call, unavailable?: Unavailable): Promise<unknown> {

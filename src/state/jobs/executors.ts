@@ -56,6 +56,8 @@ export interface AttemptRequest {
 /** What an executor returns. The node adds the details about the output (`outputTimes` and `droppedLines`). */
 export interface ExecutorResult extends ResultDetails {
   readonly success: boolean;
+  /** The Kubernetes cluster of `pod`, if the job names one. It stays on the node. */
+  readonly cluster?: string;
   /** Dkron's error message, without a newline. Empty if successful. It is stored as the first line of the output. */
   readonly error: string;
   /**
@@ -142,10 +144,19 @@ export interface Executor {
    * `ended` is not called.
    */
   release?(attemptId: string): void;
-  /** Only for these executors, too. The result of the attempt is committed, so its traces can be removed. */
-  settled?(attemptId: string): void;
+  /**
+   * Only for these executors, too. Called when the result of an attempt is committed, possibly by a later process of the
+   * node. `done` isn't called if the executor is closed first.
+   */
+  removeTraces?(traces: OutsideTraces, done: () => void): void;
   /** Kills running attempts and releases all resources. */
   close(done: () => void): void;
+}
+
+/** Where an attempt outside of the nodes has left its Kubernetes Job. */
+export interface OutsideTraces extends Pick<AttemptRequest, 'executionId' | 'jobName'> {
+  readonly cluster: string;
+  readonly namespace: string;
 }
 
 /** The executors that send one message to a broker, or make one call to a service. */

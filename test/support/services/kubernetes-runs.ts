@@ -3,7 +3,7 @@ import {
   type KubernetesExecutorOptions,
 } from '../../../src/executors/kubernetes/executor.ts';
 import { kubernetesJobName } from '../../../src/executors/kubernetes/job-manifest.ts';
-import type { AttemptRequest, Executor, ExecutorResult } from '../../../src/state/jobs/executors.ts';
+import type { AttemptRequest, Executor, ExecutorResult, OutsideTraces } from '../../../src/state/jobs/executors.ts';
 import { noProgress, type OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import type { KubernetesCluster } from './kubernetes.ts';
 
@@ -22,7 +22,7 @@ export interface KubernetesRun {
 export class KubernetesRuns {
   readonly #cluster: KubernetesCluster;
   readonly #opened: Executor[] = [];
-  readonly #started: { readonly executor: Executor; readonly id: string }[] = [];
+  readonly #ended: { readonly executor: Executor; readonly traces: OutsideTraces }[] = [];
   #lastStamp = 1_795_264_569_354_236_800n;
 
   constructor(cluster: KubernetesCluster) {
@@ -53,7 +53,6 @@ export class KubernetesRuns {
       outputLimitBytes: 1_000,
       ...more,
     };
-    this.#started.push({ executor, id: request.executionId });
     let end: (result: ExecutorResult) => void = () => undefined;
     const run: KubernetesRun = {
       request,
@@ -72,7 +71,12 @@ export class KubernetesRuns {
       progress: (progress) => {
         run.progress = progress;
       },
-      ended: end,
+      ended: (result) => {
+        const { executionId, jobName } = request;
+        const place = result.pod && { cluster: result.cluster ?? '', namespace: result.pod.namespace };
+        if (place !== undefined) this.#ended.push({ executor, traces: { executionId, jobName, ...place } });
+        end(result);
+      },
     });
     return run;
   }
@@ -85,7 +89,7 @@ export class KubernetesRuns {
 
   /** Deletes the Jobs of the runs that have ended. */
   settle(): void {
-    for (const { executor, id } of this.#started.splice(0)) executor.settled?.(id);
+    for (const { executor, traces } of this.#ended.splice(0)) executor.removeTraces?.(traces, () => undefined);
   }
 
   close(): void {

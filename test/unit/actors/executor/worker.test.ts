@@ -12,6 +12,7 @@ import type {
   WorkerOptions,
 } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
+import { decodeFrames, encodeFrame } from '../../../../actors/executor/journal-format.ts';
 import {
   type AttemptId,
   attemptIdOf,
@@ -822,12 +823,31 @@ describe('an attempt outside of the nodes', () => {
     expect(bench.end(1).at(-1)).toMatchObject({ event: { type: 'executionFinished', success: isStopRefused } });
   });
 
-  it('its traces are only removed when its result is committed', () => {
+  const pod = { namespace: 'batch', name: 'pod', node: 'node1', events: [] };
+  const result = { success: true, error: '', output: bytes(''), droppedBytes: 0, pod, cluster: 'east' };
+  const traces = { executionId: idOf(1), jobName: startOf(1).job, cluster: 'east', namespace: 'batch' };
+  const removal = { type: 'removeTraces', id: idOf(1), executor: 'kubernetes', traces };
+  const forget = { type: 'forget', id: idOf(1) };
+
+  it('its traces are only removed when its result is committed, and it is forgotten after that', () => {
     const bench = new Bench({}, outside);
     begin(bench);
-    expect(typesOf(bench.end(1))).not.toContain('settled');
-    expect(bench.step({ type: 'committed', ids: [idOf(1)] })).toEqual([
-      { type: 'settled', id: idOf(1), executor: 'kubernetes' },
-    ]);
+    expect(typesOf(bench.step({ type: 'ended', id: idOf(1), result }))).not.toContain('removeTraces');
+    expect(bench.step({ type: 'committed', ids: [idOf(1)] })).toEqual([removal]);
+    expect(bench.settle()).not.toContainEqual(forget);
+    bench.step({ type: 'tracesRemoved', id: idOf(1) });
+    expect(bench.settle()).toContainEqual(forget);
+  });
+
+  it('its traces are removed by the next process if the node is killed after it has reported the result', () => {
+    const killed = new Bench({}, outside);
+    begin(killed);
+    killed.step({ type: 'ended', id: idOf(1), result });
+    const { writes } = decodeFrames(encodeFrame(killed.settle()).bytes);
+    const entries = writes.flatMap(({ write }) => (write.type === 'entry' ? write.entry : []));
+    const bench = new Bench({ entries }, outside);
+    const sent = eventsOf(bench.step({ type: 'attach', term: term(3) }));
+    expect(sent).toMatchObject([{ finished: [idOf(1)] }, { type: 'executionFinished', success: true }]);
+    expect(bench.step({ type: 'committed', ids: [idOf(1)] })).toEqual([removal]);
   });
 });
