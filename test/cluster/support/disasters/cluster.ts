@@ -214,14 +214,6 @@ export class StrickenCluster {
     if (code !== 0) throw new Error(`a command exited with code ${code}: ${out}${error}`);
   }
 
-  /** Saves the list of jobs to a file, and returns its path. Unlike a backup, it can be restored by other releases. */
-  async saveJobs(): Promise<string> {
-    const file = path.join(this.network.folder, 'jobs.json');
-    const { text } = await (await this.leader()).request({ method: 'GET', path: '/v1/jobs?secrets=shown' });
-    writeFileSync(file, text);
-    return file;
-  }
-
   /** Call this before a disaster, so that earlier log messages are ignored. */
   mark(): void {
     for (const node of [...this.nodes, ...this.agents]) this.#logLengths.set(node, node.log.length);

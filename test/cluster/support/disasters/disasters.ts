@@ -1,3 +1,4 @@
+import path from 'node:path';
 import type { StrickenCluster } from './cluster.ts';
 
 /**
@@ -77,15 +78,15 @@ export const disasters: readonly Disaster[] = [
     says: [/A NODE REFUSES JOBS FROM THIS CLUSTER.* restore --take-over/, /ANOTHER CLUSTER TRIES TO USE THIS NODE/],
   },
   {
-    name: 'a downgrade to an earlier release, and back',
-    strike: async (cluster, backup) => {
+    name: 'a downgrade to the previous release, and back',
+    strike: async (cluster) => {
       const { DISASTERS_RELEASED: program = '' } = process.env;
-      const jobs = await cluster.saveJobs();
+      const backup = path.join(cluster.network.folder, 'backup for the previous release');
+      cluster.expectDone(await cluster.cli(['backup', '--previous-format', '-o', backup]));
       await cluster.changeRelease({ program }, 'none');
-      // An earlier release rejects backups of later ones, but accepts the list of jobs.
-      if ((await cluster.cli(['restore', backup])).code !== 0) cluster.expectDone(await cluster.cli(['restore', jobs]));
+      cluster.expectDone(await cluster.cli(['restore', backup]));
       const { runsAfterMs } = await cluster.recover(backup);
-      console.log(`earlier release: all agents run jobs after ${runsAfterMs} ms`);
+      console.log(`previous release: all agents run jobs after ${runsAfterMs} ms`);
       await cluster.changeRelease({}, 'kept');
     },
   },
