@@ -43,7 +43,7 @@ describe('exit codes', () => {
     const [last = 0, ...others] = lastingExitCodes.toReversed();
     const unit = readFileSync('src/packaging/debian/carillon.service', 'utf8');
     expect(unit).toContain(`\nRestartPreventExitStatus=${lastingExitCodes.join(' ')}\n`);
-    expect(page).toContain(`after all codes but ${others.toReversed().join(', ')} and ${last}.`);
+    expect(page).toContain(`after any exit code except ${others.toReversed().join(', ')} and ${last}.`);
   });
 });
 
