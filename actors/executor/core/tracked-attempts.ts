@@ -89,7 +89,7 @@ export const entryOf = ({ id, job, executor }: AttemptStart, startedAtNs: WallNs
   return isLeased ? { ...entry, needsLease: true } : entry;
 };
 
-/** Null if the attempt has not created or found a Kubernetes Job. */
+/** Returns where the Kubernetes Job of an ended attempt is. Null if the attempt had no such Job. */
 export function tracesOf({ id, job, cluster = '', end }: JournalEntry): OutsideTraces | null {
   if (job === null || end?.pod === undefined) return null;
   return { executionId: id, jobName: job, cluster, namespace: end.pod.namespace };

@@ -687,7 +687,7 @@ export class Worker {
       const held = this.#attempts.get(id);
       if (held === undefined || isOpen(held.phase)) continue;
       this.#attempts.delete(id);
-      // While the journal has the result, a later process would report it again, and then remove the traces.
+      // The result stays in the journal until its Kubernetes Job is deleted, so that this is repeated after a crash.
       const traces = this.#isOutside(held) ? tracesOf(held.entry) : null;
       if (traces === null) this.#journal.addLazily({ type: 'forget', id }, now.monoMs);
       else out.push({ type: 'removeTraces', id, executor: held.entry.executor, traces });
