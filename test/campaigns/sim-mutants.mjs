@@ -239,14 +239,20 @@ async function isFoundByTests(tree, patch, paths) {
   return isFound;
 }
 
-/** Runs the tests with each patch in the same copy of the sources, because Vitest then reuses the unchanged modules. */
-async function tryWithTests(patches, paths) {
+/** Copies of the sources are used again, because Vitest then needn't transform the unchanged modules again. */
+const idleTrees = [];
+
+function createTree() {
   const tree = copySources();
-  try {
-    for (const patch of patches) if (await isFoundByTests(tree, patch, paths)) found.add(patch);
-  } finally {
-    fs.rmSync(tree, { recursive: true });
-  }
+  process.on('exit', () => fs.rmSync(tree, { recursive: true }));
+  return tree;
+}
+
+async function tryWithTests(patch, paths) {
+  if (isInterrupted) return;
+  const tree = idleTrees.pop() ?? createTree();
+  if (await isFoundByTests(tree, patch, paths)) found.add(patch);
+  idleTrees.push(tree);
 }
 
 /** Returns the changed decision, which is in the first line of each patch. */
@@ -316,12 +322,22 @@ function rowOf(patch) {
 
 await ensure();
 const chosen = chosenPatches().map((patch) => ({ patch, tests: options.tests ?? testsFor(patch) }));
-const testLists = new Map(chosen.flatMap(({ tests }) => (tests === undefined ? [] : [[String(tests), tests]])));
-const patchesOf = (key) => chosen.filter(({ tests }) => String(tests) === key).map(({ patch }) => patch);
-// Lists of tests take longest, so they start first.
+// Tests take longest, so they start first.
 const tries = [
-  ...[...testLists].map(([key, paths]) => tryWithTests.bind(null, patchesOf(key), paths)),
-  ...chosen.filter(({ tests }) => tests === undefined).map(({ patch }) => tryWithSimulation.bind(null, patch)),
+  ...chosen
+    .filter(({ tests }) => tests !== undefined)
+    .map(
+      ({ patch, tests }) =>
+        () =>
+          tryWithTests(patch, tests),
+    ),
+  ...chosen
+    .filter(({ tests }) => tests === undefined)
+    .map(
+      ({ patch }) =>
+        () =>
+          tryWithSimulation(patch),
+    ),
 ];
 await inParallel(tries, availableParallelism(), (run) => run());
 if (options.report !== undefined)
