@@ -327,6 +327,19 @@ describe.each(['agent', 'server'] as const)('patch night of one %s', inGuest, (r
   });
 });
 
+describe('an installation from before the folder for jobs, whose data directory was emptied', inGuest, () => {
+  const current = PackagedNode.forSuite(
+    'server',
+    'rm /etc/systemd/system/carillon.service.d/10-job-directory.conf; systemctl daemon-reload',
+  );
+
+  it('starts jobs in a folder beside the data', async () => {
+    const node = current();
+    await node.start('place', 'touch file; pwd');
+    expect(await node.results('place')).toMatchObject([{ success: true, output: '/var/lib/carillon.jobs\n' }]);
+  });
+});
+
 describe('the recipes for systemd timers', inGuest, () => {
   const [watcher = '', heartbeat = '', pings = ''] = [...blocksOf(readText('docs/migrate/from-systemd-timers.md'))].map(
     ({ text }) => text,
