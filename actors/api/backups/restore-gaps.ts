@@ -1,10 +1,11 @@
 import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import type { RestoreGap } from '../../../src/state/backups/records.ts';
+import type { PreviousPausedJob } from '../../../src/state/conversion/previous-records.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { PausedJob, SchedulePause } from '../../../src/state/pauses/records.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { forDueTime } from '../../../src/state/runs/launch/purposes.ts';
 import { limits } from '../../../src/state/runs/not-done/not-done-ledger.ts';
 import type { BackedUpWork } from '../../../src/state/runs/not-done/saved-records.ts';
@@ -32,7 +33,7 @@ export class RestoreGaps {
   }
 
   /** Called for a run that was waiting for a pause which has ended since the backup. */
-  addRunAfterPause(job: JobName, paused: PausedJob, nowMs: WallMs): void {
+  addRunAfterPause(job: JobName, paused: PreviousPausedJob, nowMs: WallMs): void {
     const { dueMs, input, purpose = forDueTime(dueMs) } = paused;
     const follows = paused.follows?.map(({ job, runStamp, status }) => ({ job, runStamp, status }));
     const work = { job, purpose, atMs: dueMs, recordedMs: nowMs, ...(input && { input }), ...(follows && { follows }) };

@@ -1,6 +1,6 @@
 import { nodeName } from '../../../src/common/units.ts';
 import { findFullDisk } from '../../../src/state/nodes/full-disks.ts';
-import { causeOf, formerId } from '../../../src/state/problems/causes.ts';
+import { causeOf, idOfCause } from '../../../src/state/problems/causes.ts';
 import { newProblem, unaffected } from '../../../src/state/problems/problem-ledger.ts';
 import type { Services } from '../server/services.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
@@ -35,6 +35,6 @@ export function readCurrentOutage(
         return { ...unaffected(job, dueAtMs), condition, owner };
       });
     const cause = disk === null ? causeOf('no_leader', {}, 'not started') : causeOf('no_space', { node: disk.server });
-    done([{ problem: newProblem(formerId(cause, 'late'), cause, sinceMs), jobs }]);
+    done([{ problem: newProblem(idOfCause(cause, 'late'), cause, sinceMs), jobs }]);
   });
 }

@@ -174,8 +174,7 @@ function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at
 /** Compares the time in a repeated request with that of the stored run, which may have passed by now. */
 function compareTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: PlannedRecord, at: string) {
   if (at === plan.timeText) return 'same';
-  // Release 0.7 hasn't stored the text, and without it, a duration can't be compared.
-  if (delayMsOf(at) !== null) return plan.timeText === undefined ? 'same' : 'different';
+  if (delayMsOf(at) !== null) return 'different';
   const statedMs = readLocalTime(at, zoneOfJob(rules, job), wallMs(scheduledAtMs - 1_000), 'next');
   if (statedMs === null || Math.abs(statedMs - scheduledAtMs) >= 1_000) return 'different';
   return statedMs > scheduledAtMs ? 'slightly_later' : 'same';
@@ -804,7 +803,7 @@ function plannedRunJson(
   timezone = services.state.get('jobs', given.job)?.timezone ?? '',
 ): ValueOf<typeof plannedRun> {
   const { state, rules } = services;
-  const run = withLatestTry(services, given);
+  const run = withLatestTry(services.state, given);
   const { plan, job, result, scheduledAtMs, input, startedBy, runStamp, endedAtMs } = run;
   const zoned = (atMs: WallMs): string =>
     formatInstant(instantOfMs(atMs), rules.offsetSeconds(timezone, instantOfMs(atMs)));

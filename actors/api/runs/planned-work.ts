@@ -42,7 +42,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
       (isRunKey(path.run) ? findPlan(state, job.name, path.run) : undefined) ?? refuse('planned_run_not_found');
     const listed = findNotDone(state, job, workOfPlan(planned));
     const notDone = listed && notDoneJson(services, caller, listed);
-    const ref = { job: job.name, runStamp: withLatestTry(services, planned).runStamp };
+    const ref = { job: job.name, runStamp: withLatestTry(state, planned).runStamp };
     const stored = state.run(ref);
     const last = stored?.allAttempts.at(-1);
     const attempts = stored?.result === null ? waitingAttemptsOfRun(state, ref) : [];

@@ -8,12 +8,7 @@ import type { Listener } from './listeners.ts';
 
 /* The only rules that decide whether a recipient hears of the trouble of a job, and of its end (guarantee P10). */
 
-/** What a recipient knows about a job. `untilMs`: it was told everything before this time, by an earlier release. */
-export interface Knowledge extends ToldJob {
-  readonly untilMs: number;
-}
-
-export function isNews(event: JobEvent, listener: Listener, told: Knowledge): boolean {
+export function isNews(event: JobEvent, listener: Listener, told: ToldJob): boolean {
   if ('remindedMs' in event) return needsReminder(event, listener, told);
   if (event.order <= told.orders[event.type]) return false;
   // A program gets a message for each job, so a new default recipient would be flooded with earlier events.
@@ -31,7 +26,7 @@ export function isNews(event: JobEvent, listener: Listener, told: Knowledge): bo
 }
 
 /** If only the parts of absent nodes are missed, the job's runs on the other nodes don't end that. */
-function isFirstMiss({ evidence, order }: RunEvent, listener: Listener, told: Knowledge): boolean {
+function isFirstMiss({ evidence, order }: RunEvent, listener: Listener, told: ToldJob): boolean {
   const { counting = 0, group } = evidence.absent ?? {};
   if (listener.followsAge && group != null && counting > 0) return group.worseOrder > told.orders.missed;
   // A new leader finds the last miss again, which the all-clear has already covered.
@@ -41,7 +36,7 @@ function isFirstMiss({ evidence, order }: RunEvent, listener: Listener, told: Kn
   return told.notRunMs === 0 || (evidence.lastEndMs ?? 0) > told.notRunMs;
 }
 
-const notRunSince = (told: Knowledge): number => told.notRunSinceMs ?? told.notRunMs;
+const notRunSince = (told: ToldJob): number => told.notRunSinceMs ?? told.notRunMs;
 
 /** The ages at which the same error is news again. After them, it is news once a day. */
 const REMINDING_AGES_MS = [10 * 60_000, 3_600_000];
@@ -58,11 +53,11 @@ function errorOf({ evidence }: RunEvent): string {
 }
 
 /** Whether the failures of a job have spread to many more nodes since the listener's last message. */
-export const hasGotWorse = (event: JobEvent, told: Knowledge): boolean =>
+export const hasGotWorse = (event: JobEvent, told: ToldJob): boolean =>
   event.type === 'failure' && (event.evidence.spread?.worseMs ?? 0) > (told.worseMs ?? 0);
 
 /** With a duration in `notify.repeat`, people are reminded of known trouble even if the job isn't due again. */
-const needsReminder = ({ type }: RunEvent, { isPerson, repeatMs }: Listener, told: Knowledge): boolean =>
+const needsReminder = ({ type }: RunEvent, { isPerson, repeatMs }: Listener, told: ToldJob): boolean =>
   isPerson && repeatMs > 0 && Number.isFinite(repeatMs) && type !== 'late' && awaitsEnd(told, type);
 
 /** Whether the event would be news to this listener if it knew nothing. */
@@ -99,31 +94,25 @@ const hasFailedEnough = ({ count, hasPaused }: Recovery['failures'], afterFailur
   hasPaused || Math.max(1, count) >= afterFailures;
 
 /** Whether the listener was told of this trouble, but not of its end. */
-export const awaitsEnd = ({ orders }: Knowledge, type: TroubleEvent['type']): boolean => orders[type] > orders.recovery;
+export const awaitsEnd = ({ orders }: ToldJob, type: TroubleEvent['type']): boolean => orders[type] > orders.recovery;
 
-function isKnownRow({ evidence: { row } }: RunEvent, { afterFailures }: Listener, told: Knowledge): boolean {
-  if (row === undefined) return awaitsEnd(told, 'failure');
-  return row.sinceMs === told.failingSinceMs || (row.sinceMs <= told.untilMs && row.count > afterFailures);
-}
+const isKnownRow = ({ evidence: { row } }: RunEvent, told: ToldJob): boolean =>
+  row === undefined ? awaitsEnd(told, 'failure') : row.sinceMs === told.failingSinceMs;
 
-function isRepeatedFailure(event: RunEvent, listener: Listener, told: Knowledge): boolean {
+function isRepeatedFailure(event: RunEvent, listener: Listener, told: ToldJob): boolean {
   const { row, run } = event.evidence;
-  if (row?.hasPaused === true || hasGotWorse(event, told) || !isKnownRow(event, listener, told)) return false;
+  if (row?.hasPaused === true || hasGotWorse(event, told) || !isKnownRow(event, told)) return false;
   if (listener.followsAge) {
     const sinceMs = row?.sinceMs ?? told.failingSinceMs;
     const isSameError = (told.error ?? errorOf(event)) === errorOf(event);
     // If the clock was ahead at the last message, the stage has decreased since.
     return isSameError && stageOf(Math.max(0, run.atMs - sinceMs)) === stageOf(Math.max(0, told.failedMs - sinceMs));
   }
-  return listener.repeatMs > 0 && run.atMs - Math.max(told.failedMs, told.untilMs) < listener.repeatMs;
+  return listener.repeatMs > 0 && run.atMs - told.failedMs < listener.repeatMs;
 }
 
-function endsKnownTrouble(
-  recovery: Recovery,
-  { ends, topics, afterFailures, isPerson }: Listener,
-  told: Knowledge,
-): boolean {
-  const { failures, ended, sinceMs, order } = recovery;
+function endsKnownTrouble(recovery: Recovery, { ends, afterFailures, isPerson }: Listener, told: ToldJob): boolean {
+  const { failures, ended, order } = recovery;
   if (told.orders.failure > order) return false;
   if (isPerson && recovery.isOfPlan === true && !awaitsEnd(told, 'failure')) return false;
   // Monitors have one URL for failures and another one for recoveries, so the recipient needn't know the failure.
@@ -132,9 +121,7 @@ function endsKnownTrouble(
   const wasReported = awaitsEnd(told, 'failure') || endsLongRow;
   const isEarlierOneOwed = (recovery.longRowEndOrder ?? 0) > told.orders.recovery;
   if (ends.has('failure') && (wasReported || isEarlierOneOwed)) return true;
-  const wasToldEarlier = (type: TroubleEvent['type']): boolean =>
-    sinceMs <= told.untilMs && (topics.has(type) || (type === 'missed' && topics.has('not_run')));
-  return ended.some((type) => ends.has(type) && (awaitsEnd(told, type) || wasToldEarlier(type)));
+  return ended.some((type) => ends.has(type) && awaitsEnd(told, type));
 }
 
 /** Problems with these causes needn't affect a run, and then have no events. A message about such a problem is a notice. */
@@ -210,18 +197,18 @@ export function belongsToIncident(event: JobEvent, { ends }: Listener): boolean 
   return event.problem !== undefined && incidentTypes.some((type) => type === event.type && ends.has(type));
 }
 
-function continuesIncident(event: JobEvent, listener: Listener, told: Knowledge): boolean {
+function continuesIncident(event: JobEvent, listener: Listener, told: ToldJob): boolean {
   if (incidentTypes.some((type) => listener.ends.has(type) && awaitsEnd(told, type))) return true;
-  if (event.type === 'failure') return isKnownRow(event, listener, told);
+  if (event.type === 'failure') return isKnownRow(event, told);
   return event.type === 'recovery' && awaitsEnd(told, 'failure');
 }
 
 /** Returns the name by which the listener knows the incident of the job. */
-export const knownNameOf = (event: JobEvent, listener: Listener, told: Knowledge): JobName =>
+export const knownNameOf = (event: JobEvent, listener: Listener, told: ToldJob): JobName =>
   continuesIncident(event, listener, told) ? (told.knownAs ?? event.job) : event.job;
 
 /** Returns what the listener knows when it has been told of the event. */
-export function withTold(told: Knowledge, event: JobEvent, listener: Listener): Knowledge {
+export function withTold(told: ToldJob, event: JobEvent, listener: Listener): ToldJob {
   const orders = { ...told.orders, [event.type]: Math.max(event.order, told.orders[event.type]) };
   const knownAs = belongsToIncident(event, listener) ? knownNameOf(event, listener, told) : told.knownAs;
   if (event.type === 'missed') {

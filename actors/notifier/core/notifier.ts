@@ -37,6 +37,7 @@ import { hasNotificationFor, type NotifyPolicy } from '../../../src/state/notifi
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import type { JobEvent, Recovery } from '../../../src/state/problems/job-events.ts';
+import type { ToldJob } from '../../../src/state/problems/records.ts';
 import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
@@ -68,7 +69,6 @@ import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { IncidentMessages } from './incident-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
 import { eachAddressOf, hasSeenStart, type Listener, Listeners } from './listeners.ts';
-import type { Knowledge } from './news.ts';
 import { isNews, knownNameOf } from './news.ts';
 import { NoticeMessages } from './notice-messages.ts';
 import { ProblemMessages } from './problem-messages.ts';
@@ -143,7 +143,7 @@ export class NotifierCore {
   /** The latest attempts that failed or were lost, and whether each was going to be retried. */
   readonly #failedAttempts = new Map<string, boolean>();
   /** What each listener knew before the last recovery, by its hash. The end of the run follows immediately. */
-  #recovered: { readonly event: Recovery; readonly told: ReadonlyMap<string, Knowledge> } | null = null;
+  #recovered: { readonly event: Recovery; readonly told: ReadonlyMap<string, ToldJob> } | null = null;
   /**
    * The last finished attempt that is no longer stored, because its job was deleted. Its run is reported immediately
    * afterwards.

@@ -8,9 +8,9 @@ import {
   type TroubleEvent,
 } from '../../../src/state/problems/job-events.ts';
 import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
-import type { AffectedJob, Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
+import type { AffectedJob, Problem, ToldJob, ToldRecipient } from '../../../src/state/problems/records.ts';
 import { LONGEST_PAUSE_MS, pauseAfter } from './job-lists.ts';
-import { awaitsEnd, concerns, hasGotWorse, isNews, type Knowledge } from './news.ts';
+import { awaitsEnd, concerns, hasGotWorse, isNews } from './news.ts';
 import type { NewsItem, Sequel } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
 
@@ -30,7 +30,7 @@ const WORSE_PAUSE_MS = 50_000;
 /** A job of a problem, with what one of its listeners knows about it, and the events that are news. */
 export interface Subscription extends Audience {
   readonly affected: AffectedJob;
-  readonly told: Knowledge;
+  readonly told: ToldJob;
   readonly untold: readonly JobEvent[];
 }
 

@@ -6,7 +6,7 @@ import { toldKey } from '../../../src/state/problems/apply-told.ts';
 import type { JobEvent } from '../../../src/state/problems/job-events.ts';
 import type { ToldJob } from '../../../src/state/problems/records.ts';
 import type { Listener } from './listeners.ts';
-import { type Knowledge, withTold } from './news.ts';
+import { withTold } from './news.ts';
 
 /** A job and one of its listeners. */
 export interface Audience {
@@ -34,14 +34,11 @@ export class ToldJobs {
     this.#state = state;
   }
 
-  delivered(audience: Audience): Knowledge {
+  delivered(audience: Audience): ToldJob {
     const { job, jobId, listener } = audience;
     const told = this.#latest(keyOf(audience));
-    const { order, atMs: untilMs } = this.#state.single('toldBefore') ?? { order: 0, atMs: 0 };
-    const orders: Record<JobEvent['type'], number> = { ...noOrders, ...told?.orders };
-    for (const type of Object.keys(orders) as JobEvent['type'][]) orders[type] = Math.max(order, orders[type]);
-    const blank = { sentMs: wallMs(0), failedMs: 0, failingSinceMs: 0, notRunMs: 0, knownAs: null };
-    return { ...blank, ...told, job, jobId, recipient: listener.hash, orders, untilMs };
+    const blank = { sentMs: wallMs(0), orders: noOrders, failedMs: 0, failingSinceMs: 0, notRunMs: 0, knownAs: null };
+    return { ...blank, ...told, job, jobId, recipient: listener.hash };
   }
 
   /** Another leader may have stored a later record. */
@@ -53,7 +50,7 @@ export class ToldJobs {
   }
 
   /** Returns what the listener will know when the messages that are on their way have arrived. */
-  expected(audience: Audience): Knowledge {
+  expected(audience: Audience): ToldJob {
     const events = this.#sending.get(keyOf(audience)) ?? [];
     return events.reduce((told, event) => withTold(told, event, audience.listener), this.delivered(audience));
   }
@@ -75,10 +72,9 @@ export class ToldJobs {
     const before = this.delivered(audience);
     const after = events.reduce((told, event) => withTold(told, event, audience.listener), before);
     if (after === before) return;
-    const { untilMs: _, ...told } = after;
     // The clock may have been set back, but the later record must replace the earlier one.
     const sentMs = wallMs(Math.max(nowMs, before.sentMs + 1));
-    this.#unsaved.set(keyOf(audience), { ...told, sentMs });
+    this.#unsaved.set(keyOf(audience), { ...after, sentMs });
   }
 
   /** Returns what has to be stored with the command `recordTold`. */

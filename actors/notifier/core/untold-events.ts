@@ -5,10 +5,10 @@ import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
 import { hasNotDoneInProblem } from '../../../src/state/problems/not-done-work.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
-import type { AffectedJob } from '../../../src/state/problems/records.ts';
+import type { AffectedJob, ToldJob } from '../../../src/state/problems/records.ts';
 import { ENDED_MS } from './due-problems.ts';
 import type { Listener } from './listeners.ts';
-import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
+import { awaitsEnd, isNews, withTold } from './news.ts';
 import type { TextSources } from './problem-texts.ts';
 import type { Audience, ToldJobs } from './told-jobs.ts';
 import type { ToldRecipients } from './told-recipients.ts';
@@ -69,11 +69,11 @@ function hidesNews(
   event: JobEvent,
   { job: name, firstRevision, longRowSinceMs }: AffectedJob,
   { isPerson, hash, topics }: Listener,
-  told: Knowledge,
+  told: ToldJob,
 ): boolean {
   if (event.type !== 'failure' || !isPerson || !topics.has('failure') || event.order <= told.orders.failure)
     return false;
-  if ((longRowSinceMs ?? 0) > Math.max(told.failingSinceMs, told.untilMs)) return true;
+  if ((longRowSinceMs ?? 0) > told.failingSinceMs) return true;
   const last = sources.recipients.last(event.problem ?? '', hash);
   const job = last !== undefined && last.revision < (firstRevision ?? 0) ? sources.job(name) : undefined;
   return job !== undefined && isPausedByFailures(job);
@@ -84,7 +84,7 @@ export function untoldEvents(
   sources: NewsSources,
   { problem, affected }: { readonly problem: string; readonly affected: AffectedJob },
   listener: Listener,
-  before: Knowledge,
+  before: ToldJob,
   nowMs: WallMs,
 ): readonly JobEvent[] {
   const { atMs: endMs = nowMs, order: endOrder = Number.POSITIVE_INFINITY } = affected.end ?? {};

@@ -1,8 +1,9 @@
 import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
-import { withCancellationTime } from '../conversion/convert-plans.ts';
+import { convertSavedPlan, withCancellationTime } from '../conversion/convert-plans.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
+import { restorePausedJob } from '../conversion/previous-pauses.ts';
 import { upgradeWebhook } from '../conversion/previous-webhooks.ts';
 import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
@@ -69,7 +70,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         importNote(ledger, item);
         break;
       case 'run':
-        if (!isNewTrouble(item.run)) importRun(ledger, command.nowMs, item.run, out);
+        if (!isNewTrouble(item.run)) importRun(ledger, command.nowMs, convertSavedPlan(ledger, command, item.run), out);
         break;
       case 'pool':
         ledger.pools.setLimits(item.name, item.size, item.rate);
@@ -198,7 +199,7 @@ function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNe
   for (const run of item.plannedRuns ?? []) importRun(ledger, nowMs, recordOfPlan(run, ''), out);
   for (const { pause: id, paused } of isNewJob ? (item.dueInPauses ?? []) : []) {
     const pause = ledger.pauses.get(id);
-    if (pause !== undefined && !pause.isEnded) ledger.pauses.putPausedJob(pause, name, paused);
+    if (pause !== undefined && !pause.isEnded) restorePausedJob(ledger, pause, name, paused);
   }
 }
 

@@ -35,7 +35,7 @@ import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { rateError } from '../pools/rates.ts';
-import { formerId } from '../problems/causes.ts';
+import { idOfCause } from '../problems/causes.ts';
 import { problemLimits } from '../problems/limits.ts';
 import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
@@ -558,7 +558,7 @@ function acknowledgementsOf(snapshot: StoredTables): readonly Acknowledgement[] 
     );
     return acknowledgements.map((one) =>
       jobs.length > problemLimits.acknowledgedJobs
-        ? { ...one, cause: formerId(cause, one.state ?? 'failed') }
+        ? { ...one, cause: idOfCause(cause, one.state ?? 'failed') }
         : { ...one, names: jobs.filter((job) => job.startsWith(one.prefix)) },
     );
   });

@@ -13,13 +13,14 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { accessToken, auditShape, loginGroup, tokenRules } from '../access/records.ts';
+import { previousPausedJob } from '../conversion/previous-records.ts';
 import { delivery } from '../inbound/records.ts';
 import { appliedJob } from '../jobs/applied-records.ts';
 import { formerName, jobChangeRecord } from '../jobs/history-records.ts';
 import { progressFields } from '../jobs/records.ts';
 import { allowList, cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
-import { pausedJob, schedulePause } from '../pauses/records.ts';
+import { schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
 import { dayLines } from '../runs/days/records.ts';
 import { plannedRun, workRef } from '../runs/records.ts';
@@ -69,7 +70,7 @@ export const jobAttachments = {
   firstName: later(text<JobName>()),
   plannedRuns: later(listOf(plannedRun)),
   /** The pauses during which the job was due. */
-  dueInPauses: later(listOf(record({ pause: text(), paused: pausedJob }))),
+  dueInPauses: later(listOf(record({ pause: text(), paused: previousPausedJob }))),
   /** See the table `jobUrls`. */
   urlSecret: later(text()),
   /** The lines of the runs that retention has deleted. An empty list means that it has deleted none. */

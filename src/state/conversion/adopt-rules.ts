@@ -1,13 +1,9 @@
-import { type LogIndex, wallMsOf } from '../../common/units.ts';
+import type { LogIndex } from '../../common/units.ts';
 import { count, later, oneOf, record, type Static } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
 import { release014Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
-import { openProblems } from '../problems/problem-reads.ts';
 import { reviewCycles } from '../runs/chains/changed-joins.ts';
-import { allUndoneTotals, beforeTime } from '../runs/not-done/undone-plans.ts';
-import { addToSweep } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { recordFormerOperators } from './former-operators.ts';
@@ -37,14 +33,10 @@ export function adoptRules(
 ): void {
   const before = ledger.overlay.single('ruleLevel') ?? 0;
   const reaches = (release: number): boolean => before < release && level >= release;
-  if (reaches(RELEASE_08_LEVEL)) markProblemsAsTold(ledger, index);
   // Until then, runs have left out long-absent nodes without listing their parts.
   if (reaches(RELEASE_013_LEVEL)) for (const job of ledger.nodeRows.jobs()) excuseWork(ledger, job, ledger.nowMs);
   ledger.adoptRules(level);
-  if (reaches(RELEASE_012_LEVEL)) {
-    reviewCycles(ledger);
-    copyResultsInSteps(ledger);
-  }
+  if (reaches(RELEASE_012_LEVEL)) reviewCycles(ledger);
   if (reaches(release014Level)) {
     if (untagged !== undefined) ledger.setInitialUntagged(untagged);
     upgradeTimeRules(ledger, index, out);
@@ -54,19 +46,4 @@ export function adoptRules(
     for (const pause of ledger.pauses.all) ledger.pauses.put(upgradePause(pause));
     if (atUpgrade !== undefined) moveToOwnZones(ledger, atUpgrade, index, out);
   }
-}
-
-/** Under the rules of release 0.11, children don't copy the results of their parents. */
-function copyResultsInSteps(ledger: Ledger): void {
-  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads))
-    if (withoutCopies > 0) addToSweep(ledger, job, { copiesAfter: beforeTime(0) });
-}
-
-function markProblemsAsTold(ledger: Ledger, index: LogIndex): void {
-  // An alarm may have been raised long after the last launch.
-  const atMs = openProblems(ledger.problems.reads).reduce<number>(
-    (latest, { lastMs }) => Math.max(latest, lastMs),
-    wallMsOf(ledger.lastStampNs),
-  );
-  ledger.overlay.setSingle('toldBefore', { order: index * EVENTS_PER_COMMAND, atMs });
 }

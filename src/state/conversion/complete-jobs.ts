@@ -1,6 +1,7 @@
 import { type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
+import { pooledText } from '../../encoding/msgpack.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
-import type { Store } from '../../store/port.ts';
+import type { Store, StoreWrite } from '../../store/port.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
 import { recountInstances } from '../jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -9,7 +10,9 @@ import { Ledger } from '../machine/ledger.ts';
 import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
+import { SINGLES_CODE } from '../machine/tables.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
+import { partKey } from '../problems/problem-reads.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
 import { deriveFromPastRuns } from '../runs/not-done/past-runs.ts';
@@ -20,14 +23,16 @@ import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import { RELEASE_011_LEVEL } from './adopt-rules.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
-import { convertBegunPlans, convertOwnPlans, convertPlanLists } from './convert-plans.ts';
+import { convertBegunPlans, convertOwnPlans, convertPlanLists, countUpcomingPlans } from './convert-plans.ts';
 import { withPurpose } from './convert-runs.ts';
-import { moveUndonePlans } from './move-undone-plans.ts';
+import { copyParentResults, moveUndonePlans } from './convert-undone-plans.ts';
 import { convertDeliveries } from './previous-deliveries.ts';
 import { storeEndings } from './previous-endings.ts';
 import { storeLearnedOffsets } from './previous-offsets.ts';
 import { convertParentEnds } from './previous-parent-ends.ts';
+import { holdPausedDeliveries } from './previous-pauses.ts';
 import { previousRun } from './previous-records.ts';
+import { shortenRememberedLaunches } from './previous-results.ts';
 import { upgradeStoredWebhooks } from './previous-webhooks.ts';
 
 const RELEASE_08_FORMAT = 4;
@@ -50,33 +55,54 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   const jobs = completeNextJobs(store, ledger, reader, format, nowMs);
   const deliveryDeletions = jobs === 0 ? convertDeliveries(store, ledger) : [];
   const lastPlan =
-    jobs === 0 && !hasPlanStates
-      ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep)
+    jobs === 0
+      ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep, hasPlanStates)
       : null;
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
   const hasConvertedRecords = jobs === 0 && lastPlan === null && deliveryDeletions.length === 0;
-  const isComplete = hasConvertedRecords && convertPlanLists(ledger, limits.recordsPerStep) === 0;
-  if (isComplete) completeCluster(ledger, reader);
+  const isComplete =
+    hasConvertedRecords &&
+    convertPlanLists(ledger, limits.recordsPerStep) === 0 &&
+    !copyParentResults(ledger, limits.recordsPerStep);
+  if (isComplete) completeCluster(store, ledger, reader);
   const { tables, singles } = ledger.drain();
   const before = singles.counters ?? reader.meta();
   const timezone = before.timezone && { ...before.timezone, hasEarlierRules: true as const };
   const counters = { ...before, ...(isComplete && { origin, format: STATE_FORMAT, timezone }) };
-  // The hash is computed anew after the conversion.
-  const deleted = isComplete
-    ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'collectedEnds', 'lacksProblems'] as const)
-    : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
   const refusals = takeRefusedEvents(ledger);
   return {
-    writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...deliveryDeletions, ...writes],
+    // The hash is computed anew after the conversion.
+    writes: [
+      { key: singleKey('check'), value: null },
+      ...deliveryDeletions,
+      ...writes,
+      ...(isComplete ? lastWrites(store) : []),
+    ],
     jobs,
     refusals,
   };
 }
 
+/** Deletes the positions of the conversion, and converts the records that no ledger reads. */
+function lastWrites(store: Store): readonly StoreWrite[] {
+  const positions = [
+    'convertedJob',
+    'convertedPlan',
+    'convertedWork',
+    'copiedWork',
+    'collectedEnds',
+    'lacksProblems',
+  ] as const;
+  const keys = [...positions.map(singleKey), pooledText(SINGLES_CODE, 'toldBefore').slice()];
+  return [...keys.map((key) => ({ key, value: null })), ...shortenRememberedLaunches(store)];
+}
+
 /** Converts what needs all jobs with their runs. */
-function completeCluster(ledger: Ledger, reader: StateReader): void {
+function completeCluster(store: Store, ledger: Ledger, reader: StateReader): void {
   upgradeStoredWebhooks(ledger);
+  holdPausedDeliveries(store, ledger);
+  countUpcomingPlans(ledger);
   if ((reader.single('ruleLevel') ?? 0) < RELEASE_011_LEVEL) storeLearnedOffsets(ledger);
   // The offsets decide which of the results that still wait belong together.
   const collected = reader.single('collectedEnds');
@@ -96,7 +122,8 @@ function completeNextJobs(store: Store, ledger: Ledger, reader: StateReader, for
     const job = ledger.job(name);
     if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
     completeProblems(ledger, reader, job, nowMs);
-    if (format < RELEASE_012_FORMAT) records += convertBegunPlans(ledger, name);
+    orderAlarms(ledger, reader, name);
+    records += convertBegunPlans(ledger, name, format >= RELEASE_012_FORMAT);
     records += completeInstances(ledger, reader, name);
     records += storeOrigins(ledger, name);
     deriveDecision(ledger, name, nowMs);
@@ -170,4 +197,14 @@ function completeProblems(ledger: Ledger, reader: StateReader, job: JobRecord | 
   if (job === undefined || !reader.single('lacksProblems')) return;
   const ranges = reader.list('history', `${job.name}\0`).flatMap((page) => page.ranges);
   recordPastTroubles(ledger, job, nowMs, ranges);
+}
+
+/** Release 0.7 doesn't store who knows of an alarm. As a new event, it is sent once more, and later gets its all-clear. */
+function orderAlarms({ problems, overlay }: Ledger, reader: StateReader, name: JobName): void {
+  for (const { problem, affected } of problems.ofJob(name)) {
+    if (affected.alarms.every(({ order }) => order !== undefined)) continue;
+    problems.beginCommand(reader.appliedIndex());
+    const alarms = affected.alarms.map((one) => ({ ...one, order: one.order ?? problems.nextOrder() }));
+    overlay.table('affectedJobs').put(partKey(problem.id, name), { ...affected, alarms });
+  }
 }

@@ -1,25 +1,36 @@
 import { type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { isRepetitionOf, readOutcomes } from '../runs/history/stored-outcomes.ts';
 import { findRecord } from '../runs/not-done/not-done-reads.ts';
 import { firstKeys, hasJob, planOfKey, readOwn } from '../runs/planned/find-plan.ts';
 import { type PlanStores, planAttemptsChanged } from '../runs/planned/plan-events.ts';
 import {
   allOwnRecords,
   begunOfJob,
+  countKey,
   entriesOfPlan,
+  expiryKeyOf,
   listKey,
   parseListKey,
   planKey,
   planLists,
 } from '../runs/planned/plan-keys.ts';
+import { firstOfEachJob } from '../runs/planned/plan-lists.ts';
+import { isEndedState } from '../runs/planned/plan-state.ts';
 import {
+  asOwnRecord,
+  hasBegun,
+  isApart,
   isCancelled,
+  isPlanned,
   type Plan,
   type PlannedRecord,
   type PlanRef,
   workOfPlan,
 } from '../runs/planned/planned-record.ts';
 import type { Run } from '../runs/records.ts';
+import { isFailedResult } from '../runs/results/run-results.ts';
 
 /* Releases before 0.12 store no states. These follow from the records, the indexes and the list of what is not done. */
 
@@ -31,37 +42,86 @@ export function addConvertedPlan({ plans }: PlanStores, run: PlannedRecord): voi
 }
 
 /** Converts those that are among the runs of a job. Returns their number. */
-export function convertBegunPlans(ledger: Ledger, job: JobName): number {
+export function convertBegunPlans(ledger: Ledger, job: JobName, hasStates: boolean): number {
   const { runs } = ledger;
   const prefix = begunOfJob(ledger.idOf(job));
   const keys = firstKeys(runs.reads, 'planIndex', prefix, Number.POSITIVE_INFINITY);
-  for (const plan of keys.flatMap((key) => planOfKey(runs.reads, job, key.slice(prefix.length)) ?? [])) {
+  const begunPlans = () => keys.flatMap((key) => planOfKey(runs.reads, job, key.slice(prefix.length)) ?? []);
+  for (const plan of hasStates ? [] : begunPlans()) {
     const { run } = plan;
     if (run.result === null) planAttemptsChanged(runs, run, runs.attemptsOfRun(run));
     else runs.plans.change(plan, isListed(ledger, run) ? 'fail' : 'succeed', run, 'job');
   }
+  // Releases before 0.11 leave a run among those of its job after its end.
+  const repetitions = new Repetitions(ledger);
+  for (const plan of begunPlans().filter(({ state }) => isEndedState(state))) {
+    runs.plans.change(plan, 'annotate', asOwnRecord(repetitions.withResult(plan)));
+    runs.plans.awaitExpiry(expiryKeyOf(plan.run));
+  }
   return keys.length;
 }
 
+/** In releases before 0.11, only the history of the job says that a rerun has done the work of a planned run. */
+class Repetitions {
+  readonly #ledger: Ledger;
+  readonly #ofJobs = new Map<JobName, readonly OutcomeRange[]>();
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  /** Returns the same record unless its work was done. */
+  withResult({ state, run }: Pick<Plan, 'state' | 'run'>): PlannedRecord {
+    const { reason: _, ...done } = run;
+    const hasFailed = isFailedResult(run.result) || run.result === 'missed';
+    if (state !== 'settled' || !hasFailed || isApart(run) || run.plan.settledMs !== undefined) return run;
+    const runStamp = hasBegun(run) ? run.runStamp : undefined;
+    if (!this.#of(run.job).some((range) => isRepetitionOf(range, run.scheduledAtMs, runStamp))) return run;
+    return { ...done, result: 'succeeded', plan: { ...run.plan, settledMs: run.endedAtMs } };
+  }
+
+  #of(job: JobName): readonly OutcomeRange[] {
+    const ranges = this.#ofJobs.get(job) ?? readOutcomes(this.#ledger.reads, job).ranges;
+    this.#ofJobs.set(job, ranges);
+    return ranges;
+  }
+}
+
+/** Converts a run that a backup from before 0.11 has as missed. The runs of its job must have been restored. */
+export function convertSavedPlan(
+  ledger: Ledger,
+  { hasHealth }: { readonly hasHealth?: boolean | undefined },
+  run: Run,
+): Run {
+  if (hasHealth === true || !isPlanned(run) || hasBegun(run)) return run;
+  return new Repetitions(ledger).withResult({ state: 'settled', run });
+}
+
 /** Converts the next own records after a key. Returns the key of the last one, or null if none was left. */
-export function convertOwnPlans(ledger: Ledger, after: string, most: number): string | null {
+export function convertOwnPlans(ledger: Ledger, after: string, most: number, hasStates: boolean): string | null {
   const { reads } = ledger.runs;
-  const refs: PlanRef[] = [];
-  const add = (_: string, { plan }: Run): boolean => {
-    if (plan !== undefined) refs.push(plan);
-    return refs.length < most;
+  const records: PlannedRecord[] = [];
+  const add = (_: string, run: Run): boolean => {
+    if (isPlanned(run)) records.push(run);
+    return records.length < most;
   };
   reads.scan('runs', allOwnRecords, add, after === '' ? allOwnRecords : `${after}\0`);
-  for (const plan of refs.flatMap((ref) => readOwn(reads, ref) ?? [])) convertOwn(ledger, plan);
-  const last = refs.at(-1);
-  return last === undefined ? null : planKey(last);
+  const ownPlans = (runs: readonly PlannedRecord[]) => runs.flatMap(({ plan }) => readOwn(reads, plan) ?? []);
+  for (const own of hasStates ? [] : ownPlans(records)) convertOwn(ledger, own);
+  const repetitions = new Repetitions(ledger);
+  for (const own of ownPlans(records.filter((run) => run.result !== null && !isApart(run)))) {
+    const run = hasJob(reads, own.run) ? repetitions.withResult(own) : own.run;
+    if (run !== own.run) ledger.runs.plans.change(own, 'annotate', run);
+  }
+  const last = records.at(-1);
+  return last === undefined ? null : planKey(last.plan);
 }
 
 function convertOwn(ledger: Ledger, own: Plan): void {
   const { plans } = ledger.runs;
   const { run } = own;
   if (run.result !== null) {
-    if (isListed(ledger, run)) plans.change(own, 'list', run);
+    if (own.state === 'settled' && isListed(ledger, run)) plans.change(own, 'list', run);
     redateCancellation(ledger, run.plan);
     return;
   }
@@ -115,4 +175,14 @@ function markAsDue(ledger: Ledger, ref: PlanRef): void {
   plans.change(own, isRetry ? 'retry' : 'plan', own.run);
   const entries = entriesOfPlan({ ...own, state: isRetry ? 'retrying' : 'planned' });
   for (const [key, value] of entries) ledger.overlay.table('planIndex').put(key, value);
+}
+
+/** Releases before 0.12 only store the number of a job's upcoming runs once it has changed. */
+export function countUpcomingPlans({ runs, overlay }: Ledger): void {
+  const index = overlay.table('planIndex');
+  for (const { jobId } of [...firstOfEachJob(runs.reads, planLists.allOfJobs)]) {
+    if (index.get(countKey(jobId)) !== undefined) continue;
+    const keys = firstKeys(runs.reads, 'planIndex', planLists.dueOf(jobId), Number.POSITIVE_INFINITY);
+    index.put(countKey(jobId), String(keys.length));
+  }
 }

@@ -17,6 +17,7 @@ import {
 } from '../../encoding/shapes.ts';
 import { decodeJob } from '../jobs/job-codec.ts';
 import { field, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
+import { pausedJobFields } from '../pauses/records.ts';
 import { plannedStep, stepStates } from '../reruns/records.ts';
 import {
   type HistoryRecord,
@@ -180,6 +181,10 @@ export const previousDelivery = record({
   bodyBytes: count(),
 });
 export type PreviousDelivery = Static<typeof previousDelivery>;
+
+/** `input`: release 0.8 has kept a delivery here for the end of the pause. */
+export const previousPausedJob = record({ ...pausedJobFields, input: later(runInput) });
+export type PreviousPausedJob = Static<typeof previousPausedJob>;
 
 export interface PreviousTable<Value> {
   readonly code: number;

@@ -21,7 +21,7 @@ export function holdDelivery(
   assert(input?.delivery !== undefined, 'only a delivery can be held');
   const stored = deliveryOf(ledger, job, input);
   if (stored?.state !== 'held') {
-    // Release 0.8 may have forgotten a delivery whose run is still waiting.
+    // A settled delivery can be forgotten before somebody repeats its run.
     const known = stored ?? { id: input.delivery, keys: [], runStamp: stamp(0n), bodyBytes: 0 };
     const work = { forMs: purpose.forMs, id: purpose.id };
     const held = { params: input.params, isRepair: isRepair(purpose) };

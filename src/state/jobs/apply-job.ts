@@ -141,7 +141,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     ledger.nodeRows.deleteAll(stored.name);
   }
   // A deleted job that is restored keeps the outcomes of its runs, so that a backfill doesn't repeat successful ones. If
-  // an earlier release has deleted it, only its counters show that it isn't new.
+  // a client sends its saved copy instead of using the undo, only the counters show that it isn't new.
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
   if (isNew) ledger.runs.history.forget(submitted.name);

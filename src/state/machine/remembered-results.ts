@@ -8,18 +8,10 @@ import type { RefusalCode } from './refusals.ts';
 /** A newer release may have stored an error code that this release doesn't know. */
 const refusal = { code: text<RefusalCode>(), message: text() };
 
-const launched = record({ runStamp: long<Stamp>() });
-
-/** Earlier releases stored the job's record in front of the stamp. */
-const launchedInAnyRelease: typeof launched = {
-  ...launched,
-  read: (plain, here) => launched.read(Array.isArray(plain) ? plain.slice(-1) : plain, here),
-};
-
 const commandResult: Shape<CommandResult> = tagged({
   done: ['done', record({})],
   job: ['job', record({ job: jobWithProgress })],
-  launched: ['launched', launchedInAnyRelease],
+  launched: ['launched', record({ runStamp: long<Stamp>() })],
   delivered: ['delivered', record({ outcome: oneOf(...deliveryOutcomes), message: text(), runStamp: long<Stamp>() })],
   imported: ['imported', record({ refusals: listOf(record({ job: text<JobName>(), ...refusal })) })],
   partlyDone: ['partlyDone', record({ refusals: listOf(record({ at: amount(), ...refusal })) })],

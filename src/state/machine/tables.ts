@@ -77,6 +77,7 @@ export const singles = {
   /** The same for the planned runs, which follow the jobs. */
   convertedPlan: single(field(text()), clusterInternals),
   convertedWork: single(field(text()), clusterInternals),
+  copiedWork: single(field(text()), clusterInternals),
   /** Only during a conversion: the results with which children wait, until they have become cycles. */
   collectedEnds: single(rawBytes, clusterInternals),
   /** Only during a conversion: whether the state is from a release that didn't store problems. */

@@ -102,8 +102,8 @@ function resumeJob(
     return null;
   }
   forgetEndedPauses(ledger, job, nowMs, workAfterPause(paused), out);
-  const { dueMs: scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) } = paused;
-  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose, ...(input && { input }) } as const;
+  const { dueMs: scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) } = paused;
+  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose } as const;
   return follows === undefined ? step : { ...step, follows };
 }
 

@@ -35,7 +35,7 @@ function listEarlierRun(
   out: Change[],
 ): void {
   if (earlier?.isOwed !== true) return;
-  const { dueMs, input, purpose = forDueTime(dueMs) } = earlier;
+  const { dueMs, purpose = forDueTime(dueMs) } = earlier;
   if (!eachCounts(job, purpose) || isPart(purpose) || isSameWork(purpose, successor)) return;
   const follows = earlier.follows?.map(({ job, runStamp, status }) => ({ job, runStamp, status }));
   const run = {
@@ -43,7 +43,6 @@ function listEarlierRun(
     purpose: withoutRepair(purpose),
     atMs: dueMs,
     ...(follows && { follows }),
-    ...(input && { input }),
   };
   concludeAbsence(ledger, run, out);
 }

@@ -1,6 +1,7 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { Run } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
@@ -20,21 +21,14 @@ export function awaitEndOfPause(ledger: Ledger, job: JobName, [pause]: readonly 
 }
 
 export interface PauseRule {
-  /**
-   * Whether a user has started the chain of runs. If so, its runs start even if their jobs are paused. Undefined if a
-   * server may run an older release.
-   */
+  /** Whether a user has started the chain of runs. If so, its runs start even if their jobs are paused. */
   readonly ignoresPauses?: boolean;
   readonly runnable?: readonly string[];
 }
 
-/**
- * Returns whether a child that this run triggers starts even if it is paused. Older releases don't store this,
- * and all servers must have the same state. So it is only set once the cluster has a default time zone, which requires
- * that all servers support pauses.
- */
-export function pauseRuleAfter({ timezone }: Ledger, run: Run, child: JobName): PauseRule {
-  if (timezone === null) return {};
+/** Returns whether a child that this run triggers starts even if it is paused. */
+export function pauseRuleAfter(ledger: Ledger, run: Run, child: JobName): PauseRule {
+  if (ledger.timezone === null && isUpgradingFrom013(ledger)) return {};
   const { runnable } = run;
   if (runnable === undefined) return { ignoresPauses: ignoresPauses(run) };
   return { ignoresPauses: isRunnable(runnable, child), runnable };

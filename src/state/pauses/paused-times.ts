@@ -4,10 +4,10 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordAbsence } from '../runs/absences/absences.ts';
-import { startedByParents, startedByWebhook } from '../runs/entrance/requests.ts';
+import { startedByParents } from '../runs/entrance/requests.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import type { RunInput, RunParent, RunPurpose } from '../runs/records.ts';
+import type { RunParent, RunPurpose } from '../runs/records.ts';
 import { recordDecision } from '../runs/verdict/decisions.ts';
 import { keepLaterRun, listEarlierDueTimes } from './earlier-runs.ts';
 import type { SchedulePause } from './records.ts';
@@ -21,8 +21,6 @@ interface PausedTimes extends DueTimes {
   readonly nextMs?: number;
   /** The stamp of the run, if it had already begun. */
   readonly runStamp?: Stamp;
-  /** Only if a webhook would have started the job. */
-  readonly input?: RunInput;
 }
 
 /**
@@ -32,7 +30,7 @@ interface PausedTimes extends DueTimes {
 export function recordPaused(
   ledger: Ledger,
   job: JobRecord,
-  { follows, purpose, input, nextMs = 0, ...due }: PausedTimes,
+  { follows, purpose, nextMs = 0, ...due }: PausedTimes,
   pauses: readonly SchedulePause[],
   out: Change[],
 ): boolean {
@@ -40,11 +38,9 @@ export function recordPaused(
   assert(pause !== undefined, 'a paused job must have a pause');
   const before = ledger.pauses.pausedJob(pause, job.name);
   const trigger =
-    input !== undefined
-      ? ({ cause: 'manual', startedBy: startedByWebhook } as const)
-      : follows === undefined
-        ? ({ cause: 'schedule' } as const)
-        : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
+    follows === undefined
+      ? ({ cause: 'schedule' } as const)
+      : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
   const reason = because('paused', pause.reason);
   const absence = {
     ...due,
@@ -57,7 +53,7 @@ export function recordPaused(
   const runsOnce = job.heartbeat === null && pauses.some(({ onResume }) => onResume === 'run-once');
   const isOwed = before?.isOwed === true || runsOnce;
   const ends = follows?.map((parent) => ({ endedAtMs: due.toMs, ...parent }));
-  const added = { dueMs: due.toMs, isOwed, purpose, ...(input && { input }), ...(ends && { follows: ends }) };
+  const added = { dueMs: due.toMs, isOwed, purpose, ...(ends && { follows: ends }) };
   const latest = keepLaterRun(ledger, job, before, added, out);
   if (isOwed) listEarlierDueTimes(ledger, job, due, nextMs, out);
   ledger.pauses.putPausedJob(pause, job.name, {
@@ -66,7 +62,6 @@ export function recordPaused(
     isOwed,
     ...(latest.follows && { follows: latest.follows }),
     ...(latest.purpose && { purpose: latest.purpose }),
-    ...(latest.input && { input: latest.input }),
   });
   recordDecision(ledger, job.name, 'paused', purpose);
   return isOwed;

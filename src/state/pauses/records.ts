@@ -8,11 +8,12 @@ import {
   long,
   oneOf,
   record,
+  retired,
   type Static,
   text,
 } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
-import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
+import { parentEnd, runPurpose } from '../runs/records.ts';
 
 /** What happens when a pause ends: each job that was due runs once, or not at all. */
 export const resumeRules = ['run-once', 'skip'] as const;
@@ -48,7 +49,7 @@ export const usualHold = { holdsPlanned: true, keepsPlanned: true } as const;
 export const NO_NOTE = stamp(0n);
 
 /** A job that was due during a pause, or whose deliveries wait for its end. */
-export const pausedJob = record({
+export const pausedJobFields = {
   /**
    * ID (stamp) of the note that lists the due times skipped during the pause. `NO_NOTE` if the job wasn't due during
    * this pause.
@@ -62,7 +63,6 @@ export const pausedJob = record({
   follows: later(listOf(parentEnd)),
   /** Undefined if the job wasn't due. For a run that is owed, the default is the purpose of `dueMs`. */
   purpose: later(runPurpose),
-  /** Only if release 0.8 has kept a delivery for the end of the pause. */
-  input: later(runInput),
-});
+} as const;
+export const pausedJob = record({ ...pausedJobFields, input: retired() });
 export type PausedJob = Static<typeof pausedJob>;

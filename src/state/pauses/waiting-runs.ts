@@ -2,6 +2,7 @@ import { type Stamp, type WallNs, wallMsOf, wallNsOf } from '../../common/units.
 import { awaitEndOfHold, holdCycle, holdDelivery, isDeliveredCycle } from '../inbound/held-deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordDroppedWork } from '../runs/absences/absences.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
@@ -98,15 +99,12 @@ function skipWaiting(
     runStamp,
     purpose,
   };
-  recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(run) } : due, pauses, out);
+  recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(ledger, run) } : due, pauses, out);
   return true;
 }
 
-/**
- * Returns the parent runs that triggered this run, so that they can trigger it again when the pause ends. If the run
- * began before all servers supported pauses, only some of them may have stored its parent runs, so none are returned.
- */
-function parentEndsOf(run: Run): readonly ParentEnd[] {
-  if (run.ignoresPauses === undefined) return [];
+/** Returns the parent runs that triggered this run, so that they can trigger it again when the pause ends. */
+function parentEndsOf(ledger: Ledger, run: Run): readonly ParentEnd[] {
+  if (run.ignoresPauses === undefined && isUpgradingFrom013(ledger)) return [];
   return (run.startedBy?.parents ?? []).map((parent) => ({ ...parent, endedAtMs: run.scheduledAtMs }));
 }

@@ -73,11 +73,8 @@ const encoder = new TextEncoder();
 
 export const shortHash = (text: string): string => (crc32c(encoder.encode(text)) >>> 0).toString(16).padStart(8, '0');
 
-/** Returns the ID that earlier releases have derived from a cause, and from a state such as `failed`. */
-export const formerId = ({ key }: ProblemCause, state: string): string => shortHash(`${state} ${key}`);
-
-export const hadId = (cause: ProblemCause, id: string): boolean =>
-  ['failed', 'partially_failed', 'lost'].some((state) => formerId(cause, state) === id);
+/** Returns an ID that is the same in each cluster, so that an acknowledgement in a backup finds its problem again. */
+export const idOfCause = ({ key }: ProblemCause, state: string): string => shortHash(`${state} ${key}`);
 
 export function causeOfFailure(job: JobName, node: string, ending: Ending): ProblemCause {
   const [code, values, key] = endingRows[ending.code].problem({ ...ending, job, node });

@@ -69,7 +69,7 @@ export function recoveryIn(problem: string, affected: AffectedJob): Recovery | u
     ...alarms.flatMap(({ alarm }) => (alarm.event === 'slow' ? [] : alarm.event)),
   ];
   if (end?.how !== 'succeeded' || failures + ended.length === 0) return undefined;
-  // Records of release 0.7 only say whether the job has failed often enough to be reported.
+  // After a restore, a problem only says whether the job has failed often enough to be reported.
   const row =
     failures === 0
       ? undefined

@@ -1,7 +1,7 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import { causeOf, formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
+import { causeOf, groupOf, idOfCause, kindOf, shortHash } from './causes.ts';
 import { DownNodes } from './down-nodes.ts';
 import type { JobEvent } from './job-events.ts';
 import { EVENTS_PER_COMMAND } from './job-events.ts';
@@ -143,7 +143,7 @@ function reopened(problem: Problem, resolvedMs: WallMs, sinceMs: WallMs, isAfter
   return withEvent({ ...problem, resolvedMs: null, relapse }, { type: 'relapsed', atMs });
 }
 
-const failureStates: readonly unknown[] = ['failed', 'partially_failed', 'lost'];
+const failureStates: readonly string[] = ['failed', 'partially_failed', 'lost'];
 
 const isSameAcknowledgement = (a: Acknowledgement, b: Acknowledgement): boolean =>
   a.atMs === b.atMs && a.prefix === b.prefix && a.who === b.who;
@@ -292,9 +292,10 @@ export class ProblemLedger {
   #formerAcknowledgements({ cause }: Problem, { job, sinceMs, formerState }: Occurrence): readonly Acknowledgement[] {
     if (formerState === undefined) return [];
     const isFailure = failureStates.includes(formerState);
-    return (this.#overlay.single('acknowledged') ?? []).filter(({ names = [], state, ...one }) => {
+    return (this.#overlay.single('acknowledged') ?? []).filter(({ names = [], state = '', ...one }) => {
       if (!job.startsWith(one.prefix) || (isFailure && one.untilMs === null && sinceMs > one.atMs)) return false;
-      if (names.length === 0) return hadId(cause, one.cause) || one.cause === formerId(cause, formerState);
+      if (names.length === 0)
+        return [...failureStates, formerState].some((each) => idOfCause(cause, each) === one.cause);
       return names.includes(job) && (isFailure ? failureStates.includes(state) : state === formerState);
     });
   }

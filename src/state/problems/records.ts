@@ -366,9 +366,6 @@ export const toldJob = record({
 });
 export type ToldJob = Static<typeof toldJob>;
 
-/** Leaders of release 0.7 have reported everything before this point in their own way. */
-export const toldBefore = record({ order: eventOrder, atMs: amount() });
-
 /** What the leader has found out about a job. Null if its condition is over. */
 export const jobFinding = record({
   job: text<JobName>(),

@@ -1,6 +1,6 @@
 import { count, listOf, record, text } from '../../encoding/shapes.ts';
 import { derivedData, field, fields, inBackups, notInBackups, single, table, textList } from '../machine/table-row.ts';
-import { acknowledgement, affectedJob, planFailures, problem, toldBefore, toldJob, toldRecipient } from './records.ts';
+import { acknowledgement, affectedJob, planFailures, problem, toldJob, toldRecipient } from './records.ts';
 
 const foundAgain = notInBackups('a restore opens problems from the restored runs, and keeps their acknowledgements');
 
@@ -26,7 +26,6 @@ export const problemSingles = {
   acknowledged: single(field(listOf(acknowledgement)), inBackups),
   /** See `withSharedKey`. The latest comes last. */
   namedErrors: single(field(listOf(record({ namelessKey: text(), key: text() }))), foundAgain),
-  toldBefore: single(fields(toldBefore), foundAgain),
   /** Number of resolved problems, and of their jobs. */
   resolvedProblems: single(fields(record({ problems: count(), jobs: count() })), derivedData),
 } as const;

@@ -46,11 +46,11 @@ function turnOf({ kind, atOnce, cyclesAtOnce = 1, startedAtMs }: Rerun): Turn | 
 
 /** The run after a pause takes the place of a scheduled run, or of one that other jobs have triggered. */
 function requestAfterPause(step: PlannedStep, who: string, rerun: RerunRef, nowNs: WallNs): StartRequest {
-  const { job, scheduledAtMs, follows, input, purpose = forDueTime(scheduledAtMs) } = step;
+  const { job, scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) } = step;
   const trigger =
     follows === undefined
       ? ({ cause: 'manual', startedBy: { how: 'pause', who } } as const)
       : ({ cause: 'parent', startedBy: startedByParents(follows), follows } as const);
-  const run = { job, scheduledAtMs, nowNs, ...trigger, ignoresPauses: false, purpose, rerun, input };
+  const run = { job, scheduledAtMs, nowNs, ...trigger, ignoresPauses: false, purpose, rerun };
   return { origin: { type: 'end_of_pause' }, run };
 }

@@ -1,5 +1,6 @@
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { withoutResults } from '../../../src/state/jobs/job-changes.ts';
+import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -159,6 +160,23 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     for (const attempt of script.running(a)) script.finish(attempt, attempt.node === n1 ? 'failed' : 'success');
     script.setJob(a, { tags: { role: 'web' }, retries: 1 });
     script.apply({ type: 'releaseNode', node: n1, nowMs: script.nowMs });
+  },
+  'a join that has lost a parent waits when a pause begins'(script) {
+    const b = jobName('b');
+    const after = { jobs: [a, b], when: 'all', on: 'success', within: '12h' } as const;
+    script.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });
+    script.setJob(a);
+    script.setJob(b);
+    script.setJob('c', { schedule: '', after });
+    script.due(a);
+    script.end(a, 'success');
+    script.setJob('c', { schedule: '', after: { ...after, jobs: [a] } });
+    const times = { fromMs: script.nowMs, untilMs: wallMs(script.nowMs + 60_000), isEnded: false };
+    const pause = { id: 'p', selector: everyJob, reason: '', onResume: 'run-once', by: 'ann', ...times } as const;
+    script.apply({ type: 'pauseSchedules', pause });
+    script.assignAll();
+    script.apply({ type: 'resumeSchedules', id: 'p', nowNs: script.nowNs, jobs: 5 });
+    script.assignAll();
   },
   'a deletion is undone during a run'(script) {
     script.setJob(a);

@@ -20,13 +20,15 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import { needsConversion } from '../../../src/state/machine/keys.ts';
+import { needsConversion, singleKey } from '../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { decodeEntry, encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { RecordReader } from '../../../src/state/machine/record-reader.ts';
 import { RecordSum } from '../../../src/state/machine/state-hash.ts';
+import { PREVIOUS_STATE_FORMAT } from '../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
+import { singles } from '../../../src/state/machine/tables.ts';
 import type { Measurements } from '../../../src/state/runs/attempts/attempt-result.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { refusedEventError } from '../../../src/state/runs/planned/plan-ledger.ts';
@@ -215,10 +217,29 @@ export class StateHarness {
 
   /** Returns the state to the rules of an earlier release. `store` adds records that only this release wrote. */
   useRules(level: number, store?: (ledger: Ledger) => void): void {
+    this.rewrite((ledger) => {
+      ledger.overlay.setSingle('ruleLevel', level);
+      store?.(ledger);
+    });
+  }
+
+  /** Changes the state without a command, to store what only an earlier release wrote. */
+  rewrite(change: (ledger: Ledger) => void): void {
     const ledger = new Ledger(this.reader);
-    ledger.overlay.setSingle('ruleLevel', level);
-    store?.(ledger);
+    change(ledger);
     this.store.publish(stateWrites(ledger.drain(), this.reader.appliedIndex()));
+    this.restart();
+  }
+
+  /** Converts the state as if the previous release had written it. */
+  upgrade(): void {
+    const counters = singles.counters.encode({ ...this.reader.meta(), format: PREVIOUS_STATE_FORMAT });
+    this.store.publish([{ key: singleKey('counters'), value: counters }]);
+    while (needsConversion(this.store)) {
+      const { writes, refusals = [] } = convertNext(this.store, 1);
+      if (refusals.length > 0) throw new Error(`${refusedEventError}: ${JSON.stringify(refusals)}`);
+      this.store.publish(writes);
+    }
     this.restart();
   }
 

@@ -79,7 +79,7 @@ function stopHeldWork(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[
 
 function stopRunAfterPause(ledger: Ledger, name: JobName, paused: PausedJob, nowMs: WallMs, out: Change[]): void {
   const job = ledger.job(name);
-  const { dueMs: atMs, purpose = forDueTime(atMs), follows, input } = paused;
+  const { dueMs: atMs, purpose = forDueTime(atMs), follows } = paused;
   if (job === undefined || !isNeededAfterStop(ledger, job, purpose)) {
     skipRunAfterPause(ledger, name, purpose, nowMs, out);
     return;
@@ -90,7 +90,6 @@ function stopRunAfterPause(ledger: Ledger, name: JobName, paused: PausedJob, now
     purpose: withoutRepair(purpose),
     atMs,
     ...(follows && { follows }),
-    ...(input && { input }),
   };
   concludeAbsence(ledger, { ...work, recordedMs: nowMs, reason: owed(because('run_stopped', ledger.requester)) }, out);
 }

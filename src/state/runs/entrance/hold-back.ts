@@ -37,7 +37,7 @@ export function holdBack(
       ? { ...origin.due, nextMs: origin.nextMs }
       : { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
   // A step gets its parameters from its purpose again.
-  const paused = { ...due, purpose, ...(follows ? { follows } : input && { input }) };
+  const paused = { ...due, purpose, ...(follows && { follows }) };
   const runsAfterwards = recordPaused(ledger, job, paused, pauses, out);
   return runsAfterwards
     ? { type: 'waits', for: 'pause' }

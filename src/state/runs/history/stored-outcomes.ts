@@ -17,7 +17,7 @@ import {
 import { hasSucceeded, isRunResult } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import { peekScheduledResult } from '../storage/run-codec.ts';
-import type { OutcomeRange } from './history-records.ts';
+import type { HistoryRecord, OutcomeRange } from './history-records.ts';
 import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
 
 /** Several due times with the same result. */
@@ -34,12 +34,14 @@ export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'> & Partial<P
  * often that its history was overwritten.
  */
 export function readOutcomes(
-  state: OutcomeReads,
+  state: Omit<OutcomeReads, 'list'>,
   job: JobName,
   since: Since = 0,
   progress = state.get('progress', job),
 ) {
-  const records = state.list('history', `${job}\0`).toSorted((a, b) => a.ordinal - b.ordinal);
+  const records: HistoryRecord[] = [];
+  state.scan('history', `${job}\0`, (_, record) => records.push(record) > 0);
+  records.sort((a, b) => a.ordinal - b.ordinal);
   const ranges = records.flatMap((record) => record.ranges);
   const add = (_: string, run: Run): boolean => {
     addRun(ranges, run, true);
@@ -61,6 +63,9 @@ export function readOutcomes(
   }
   return { ranges, isCut: records.some(({ ordinal }) => ordinal > runLimits.outcomeRecordsPerJob) };
 }
+
+export const isRepetitionOf = (range: OutcomeRange, dueMs: WallMs, runStamp: Stamp | undefined): boolean =>
+  range.kind === 'repeated' && includesTime(range, dueMs) && (range.runStamp ?? runStamp) === runStamp;
 
 /** The results of a job's runs, by due time. */
 export class StoredOutcomes {
@@ -87,9 +92,7 @@ export class StoredOutcomes {
 
   /** Whether a backfill or rerun has repeated the run of a due time successfully. `runStamp`: the run, if it is known. */
   isRepeated(dueMs: WallMs, runStamp?: Stamp): boolean {
-    return this.#ranges.some(
-      (range) => range.kind === 'repeated' && includesTime(range, dueMs) && (range.runStamp ?? runStamp) === runStamp,
-    );
+    return this.#ranges.some((range) => isRepetitionOf(range, dueMs, runStamp));
   }
 
   /** Returns the requested runs whose repetition has succeeded. */

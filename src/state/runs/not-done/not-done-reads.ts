@@ -125,7 +125,7 @@ export const countLimitedRequests = (summary: Progress['notDone']): number =>
 export function runsNeedingResults(reads: Reads, child: JobRecord): readonly NotDoneRun[] {
   if (child.notDone === null) return [];
   const { name } = child;
-  const lists = undoneTotalsOf(reads, name).withoutCopies === 0 ? shortLists(reads, name) : 'all';
+  const lists = shortLists(reads, name);
   if (followsParentNodes(child)) return notDoneRuns(reads, name, lists);
   const listed = notDoneRuns(reads, name, lists === 'all' ? listsWith(reads, name, 'withResults') : lists);
   return listed.filter(({ state }) => state !== 'blocked');

@@ -2,7 +2,6 @@ import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import { jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { RecordOf, Table } from '../../machine/tables.ts';
 import { parentsOf } from '../chains/after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
 import { includesTime } from '../history/outcome-ranges.ts';
@@ -34,12 +33,7 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs,
   deriveHealth(ledger, name, stored, ended, hasList);
   const job = ledger.job(name);
   if (hasList || job === undefined || (job.lastError === null && job.notesKept === 0 && job.errorCount === 0)) return;
-  const list = <Name extends Table>(table: Name, prefix = ''): RecordOf<Name>[] => {
-    const records: RecordOf<Name>[] = [];
-    reads.scan(table, prefix, (_, one) => records.push(one) > 0);
-    return records;
-  };
-  const { ranges } = readOutcomes({ ...reads, list }, name);
+  const { ranges } = readOutcomes(reads, name);
   const isRepeated = (atMs: WallMs, runStamp?: Stamp): boolean =>
     ranges.some(
       (range) =>

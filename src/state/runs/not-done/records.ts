@@ -10,6 +10,7 @@ import {
   long,
   oneOf,
   record,
+  retired,
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
@@ -102,7 +103,6 @@ export const undoneTotals = record({
   withNodes: count(),
   /** No run is for a later time. */
   latestMs: amount<WallMs>(),
-  /** Number of those that release 0.11 has listed without copies of the results of their parents. */
-  withoutCopies: later(count(), 0),
+  withoutCopies: retired(),
 });
 export type UndoneTotals = Static<typeof undoneTotals>;

@@ -31,7 +31,7 @@ export const undoneKey = (jobId: string, { forMs, id }: WorkRef): string =>
 const periodsOf = (jobId: string, periodMs: number): string => `${jobId}\0${periodMs}\0`;
 const idOf = (reads: Pick<Reads, 'get'>, job: JobName): string => reads.get('jobIds', job) ?? '';
 
-const noTotals = { runs: 0, blocked: 0, withResults: 0, withoutCopies: 0, withNodes: 0, latestMs: wallMs(0) } as const;
+const noTotals = { runs: 0, blocked: 0, withResults: 0, withNodes: 0, latestMs: wallMs(0) } as const;
 
 export const undoneTotalsOf = (reads: Pick<Reads, 'get'>, job: JobName): UndoneTotals =>
   reads.get('undoneTotals', idOf(reads, job)) ?? { ...noTotals, job };
@@ -64,14 +64,13 @@ export function replaceUndonePlan(overlay: Overlay, jobId: string, before: NotDo
 
 const withRun = (
   before: UndoneTotals,
-  { state, follows, passed, nodes, onlyNode, purpose }: NotDoneRun,
+  { state, follows, nodes, onlyNode, purpose }: NotDoneRun,
   by: number,
 ): UndoneTotals => ({
   job: before.job,
   runs: before.runs + by,
   blocked: before.blocked + (state === 'blocked' ? by : 0),
   withResults: before.withResults + (state !== 'blocked' && follows !== undefined ? by : 0),
-  withoutCopies: before.withoutCopies + (follows !== undefined && passed === undefined ? by : 0),
   withNodes: before.withNodes + ((nodes ?? onlyNode) === undefined ? 0 : by),
   latestMs: wallMs(Math.max(before.latestMs, purpose.forMs)),
 });

@@ -83,10 +83,7 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   const { job, id } = request.run;
   cancelAheadOfSweep(ledger, job, id, out);
   const holder = planOfKey(reads, job, id);
-  const known = holder?.run;
-  // Parameters that release 0.10 has stored keep their meaning when the run is moved.
-  const keepsInput = known?.input !== undefined && !known.input.isData && isSamePlan(known, request.run.input);
-  const run = keepsInput ? request.run : withData(request.run);
+  const run = withData(request.run);
   const checked = checkRequestedRun(ledger, job, run.input ?? undefined);
   if (!checked.ok) return checked.refusal;
   if (holder === undefined || (request.nowMs !== undefined && isKeyFree(holder, request.nowMs)))

@@ -63,12 +63,6 @@ function correctedBy({ reads }: PlanStores, run: PlannedRecord): Plan | undefine
   return own?.run.runStamp === run.runStamp && isOpenToIt ? own : undefined;
 }
 
-/** Called when a run is deleted. Releases before 0.11 have left planned runs among those of their job after their end. */
-export function planLeftJob({ plans, reads }: PlanStores, run: Run): void {
-  const plan = planOfRun(reads, run);
-  if (plan !== undefined) plans.change(plan, 'annotate', plan.run);
-}
-
 /** Called when work enters or leaves the list. `reviewPlans` looks at its run when the command has made all its changes. */
 export function planListChanged({ plans }: PlanStores, job: JobName, purpose: RunPurpose): void {
   const id = planKeyOf({ purpose });

@@ -3,7 +3,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { retentionAgeMs } from '../history/retention.ts';
 import { hasJob, readOwn } from './find-plan.ts';
 import { checkDeletion } from './plan-holds.ts';
-import { begunKey, expiryLists, limits, listKey, parseBegun, parseListKey, planLists } from './plan-keys.ts';
+import { expiryLists, limits, listKey, parseListKey, planLists } from './plan-keys.ts';
 import { isEndedState } from './plan-state.ts';
 import { isCancelled, type Plan, type PlannedRecord, type PlanRef } from './planned-record.ts';
 
@@ -39,14 +39,7 @@ export function removeExpiredPlans(ledger: Ledger, nowMs: WallMs, most: number):
 function expire(ledger: Ledger, ref: PlanRef, nowMs: WallMs): void {
   const { plans, reads } = ledger.runs;
   const own = readOwn(reads, ref);
-  if (own === undefined) {
-    // Releases before 0.11 have left planned runs among those of their job after their end.
-    const begun = reads.get('planIndex', begunKey(ref));
-    if (begun !== undefined && isEndedState(parseBegun(begun).state))
-      ledger.overlay.table('planIndex').delete(begunKey(ref));
-    return;
-  }
-  if (!isEndedState(own.state)) return;
+  if (own === undefined || !isEndedState(own.state)) return;
   const untilMs = keptUntilMs(ledger, own, nowMs);
   if (untilMs <= nowMs) plans.change(own, 'erase', own.run);
   else plans.awaitExpiry(listKey(planLists.ended, untilMs, ref));

@@ -161,7 +161,3 @@ export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName):
   addToSweep(ledger, job, { forgets });
   return lists;
 }
-
-/** While a sweep copies the results of parents into the listed work of a job, these parents keep all of their runs. */
-export const isCopyingResults = (reads: Reads, { name, notDone }: JobRecord): boolean =>
-  notDone !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;

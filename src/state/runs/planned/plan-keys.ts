@@ -53,7 +53,7 @@ export const sleeperKey = (runStamp: Stamp): string => `run\0${runStamp}`;
 /** The entry with the name of a job that was renamed after runs were planned for it. */
 export const renamedKey = (jobId: string): string => `name\0${jobId}`;
 
-/** The entry with the number of runs in `dueOf`. Earlier releases haven't always stored it. */
+/** The entry with the number of runs in `dueOf`. */
 export const countKey = (jobId: string): string => `count\0${jobId}`;
 
 /** The entries with the number of these runs for each minute, and a time that none of them exceeds. */

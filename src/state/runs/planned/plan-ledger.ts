@@ -9,7 +9,6 @@ import {
   parseListKey,
   parseMinute,
   planKey,
-  planLists,
   sleepersKey,
 } from './plan-keys.ts';
 import { isEndedState, type KeyState, type PlanEvent, planTransitions } from './plan-state.ts';
@@ -57,9 +56,9 @@ export class PlanLedger {
     if (after?.home === 'own') this.#runs.put(planKey(run.plan), withState(after));
     else if (before?.home === 'own') this.#runs.delete(planKey(run.plan));
     this.#replaceEntries(before, after);
-    this.#count(run.plan.jobId, upcomingIn(after) - upcomingIn(before));
+    this.#count(countKey(run.plan.jobId), upcomingIn(after) - upcomingIn(before));
     this.#countMinutes(before, after);
-    this.#countSleepers(run.plan.jobId, sleepersIn(after) - sleepersIn(before));
+    this.#count(sleepersKey(run.plan.jobId), sleepersIn(after) - sleepersIn(before));
     if (before !== undefined && !redatingEvents.has(event)) return;
     if (before !== undefined && isEndedState(before.state)) this.#index.delete(expiryKeyOf(before.run));
     if (after !== undefined && isEndedState(after.state)) this.awaitExpiry(expiryKeyOf(run));
@@ -82,20 +81,12 @@ export class PlanLedger {
     for (const [key, value] of entries) if (former.get(key) !== value) this.#index.put(key, value);
   }
 
-  /** The number of a job's runs that haven't begun is stored, so that a page of them needn't count all. */
-  #count(jobId: string, by: number): void {
+  /** The numbers of a job's upcoming and sleeping runs are stored, so that a page of them needn't count all. */
+  #count(key: string, by: number): void {
     if (by === 0) return;
-    const known = this.#index.get(countKey(jobId));
-    const count = known === undefined ? this.#countAgain(jobId) : Number(known) + by;
-    if (count > 0) this.#index.put(countKey(jobId), String(count));
-    else this.#index.delete(countKey(jobId));
-  }
-
-  #countSleepers(jobId: string, by: number): void {
-    if (by === 0) return;
-    const count = Number(this.#index.get(sleepersKey(jobId)) ?? 0) + by;
-    if (count > 0) this.#index.put(sleepersKey(jobId), String(count));
-    else this.#index.delete(sleepersKey(jobId));
+    const count = Number(this.#index.get(key) ?? 0) + by;
+    if (count > 0) this.#index.put(key, String(count));
+    else this.#index.delete(key);
   }
 
   #countMinutes(before: Plan | undefined, after: Plan | undefined): void {
@@ -110,15 +101,6 @@ export class PlanLedger {
     const { runs, latestMs } = parseMinute(this.#index.get(key) ?? '0 0');
     if (runs + by > 0) this.#index.put(key, `${runs + by} ${Math.max(latestMs, scheduledAtMs)}`);
     else this.#index.delete(key);
-  }
-
-  #countAgain(jobId: string): number {
-    let count = 0;
-    this.#index.visit(planLists.dueOf(jobId), () => {
-      count += 1;
-      return true;
-    });
-    return count;
   }
 }
 

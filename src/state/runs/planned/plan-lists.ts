@@ -61,7 +61,7 @@ export function* keysOf(state: Reads, list: string, first: string): Generator<st
 }
 
 /** Yields the first entry of each job in a list that is sorted by job first. */
-function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeof parseListKey>> {
+export function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeof parseListKey>> {
   for (let from = list; ; ) {
     const keys: string[] = [];
     state.scan('planIndex', list, (key) => keys.push(key) === 0, from);
@@ -76,9 +76,8 @@ function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeo
 export function* countUpcoming(state: Reads, job: JobName | null): Generator<readonly [PlannedRecord, number]> {
   const [own] = job === null ? [] : upcomingRefs(state, job);
   for (const ref of job === null ? firstOfEachJob(state, planLists.allOfJobs) : [own ?? []].flat()) {
-    const [run, list] = [readPlan(state, ref), planLists.dueOf(ref.jobId)];
-    const count = state.get('planIndex', countKey(ref.jobId)) ?? [...keysOf(state, list, list)].length;
-    if (run !== undefined) yield [run, Number(count)];
+    const run = readPlan(state, ref);
+    if (run !== undefined) yield [run, Number(state.get('planIndex', countKey(ref.jobId)) ?? 0)];
   }
 }
 

@@ -9,6 +9,7 @@ import {
   nullable,
   oneOf,
   record,
+  retired,
   type Static,
   text,
 } from '../../../encoding/shapes.ts';
@@ -102,8 +103,7 @@ export const planSweep = record({
   ),
   /** These nodes were removed at `sinceMs`. The listed work that follows `after` may still name them. */
   forgets: later(record({ nodes: listOf(text<NodeName>()), after: listPosition, sinceMs: amount() })),
-  /** The listed work after this may still lack its copies of the results of parents. */
-  copiesAfter: later(listPosition),
+  copiesAfter: retired(),
   cancels: later(listOf(cancellation)),
   /** The sleeping retries that follow `after` in their list become due at `atMs`, if they are older than `stamp`. */
   wakes: later(record({ after: text(), atMs: amount<WallMs>(), stamp: long<Stamp>() })),

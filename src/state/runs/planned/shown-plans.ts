@@ -19,32 +19,20 @@ interface Sources {
   readonly rules: JobRules;
 }
 
-/** Whether a rerun has done the work of a run whose record is from a release before 0.11, and doesn't say so. */
-function isRepaired({ state, rules }: Sources, run: PlannedRecord): boolean {
-  const { job, result, scheduledAtMs, runStamp, plan } = run;
-  if (isApart(run) || plan.settledMs !== undefined || !(isFailedResult(result) || result === 'missed')) return false;
-  if (planOfKey(state, job, plan.id)?.state !== 'settled') return false;
-  return new StoredOutcomes(state, job, rules).isRepeated(scheduledAtMs, runStamp || undefined);
-}
-
 /** Whether somebody has repeated or dismissed a run that could not start. */
-export function isDealtWith(sources: Sources, run: PlannedRecord): boolean {
-  const { state, rules } = sources;
+export function isDealtWith({ state, rules }: Sources, run: PlannedRecord): boolean {
   if (run.plan.settledMs !== undefined) return true;
   if (planOfKey(state, run.job, run.plan.id)?.state !== 'settled') return false;
-  return (
-    isRepaired(sources, run) || new StoredOutcomes(state, run.job, rules).settlementOf(run.scheduledAtMs) !== undefined
-  );
+  return new StoredOutcomes(state, run.job, rules).settlementOf(run.scheduledAtMs) !== undefined;
 }
 
 /** Returns the run with the ID and the end of its latest rerun, whose output has the current error. */
-export function withLatestTry(sources: Sources, run: PlannedRecord): PlannedRecord {
+export function withLatestTry(state: StateReads, run: PlannedRecord): PlannedRecord {
   const { reason: _, ...withoutReason } = run;
-  if (isRepaired(sources, run)) return { ...withoutReason, result: 'succeeded' };
-  const repetition = openRepetitionOf(sources.state, run);
+  const repetition = openRepetitionOf(state, run);
   if (repetition !== undefined) return { ...withoutReason, runStamp: repetition.runStamp, result: null };
-  const job = isFailedResult(run.result) ? sources.state.job(run.job) : undefined;
-  const listed = job && findNotDone(sources.state, job, workOfPlan(run));
+  const job = isFailedResult(run.result) ? state.job(run.job) : undefined;
+  const listed = job && findNotDone(state, job, workOfPlan(run));
   if (listed?.runStamp !== undefined && listed.runStamp !== run.runStamp)
     return { ...run, runStamp: listed.runStamp, endedAtMs: listed.recordedMs };
   return run.plan.doneBy === undefined ? run : { ...run, runStamp: run.plan.doneBy };

@@ -3,7 +3,6 @@ import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
-import { withPassedResults } from '../chains/passed-results.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
@@ -12,7 +11,7 @@ import { owingNodes } from '../not-done/each-node.ts';
 import { takeNotDone } from '../not-done/not-done-ledger.ts';
 import type { NotDoneRun } from '../not-done/records.ts';
 import { forgetNodes, settle } from '../not-done/settle-work.ts';
-import { firstUndonePlans, replaceUndonePlan, takeUndoneOfDeleted } from '../not-done/undone-plans.ts';
+import { firstUndonePlans, takeUndoneOfDeleted } from '../not-done/undone-plans.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
@@ -55,7 +54,7 @@ export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): vo
   for (const [jobId, sweep] of activeSweeps(ledger.runs.reads, left / COST_OF_RELEASE)) {
     const step = { jobId, sweep, most: left, nowNs };
     let rest = sweep;
-    for (const task of [cancel, endRuns, wake, unlist, forget, copyResults]) {
+    for (const task of [cancel, endRuns, wake, unlist, forget]) {
       const { sweep: advanced, examined } = task(ledger, { ...step, sweep: rest, most: left }, out);
       rest = advanced;
       left -= examined;
@@ -143,15 +142,6 @@ function forget(ledger: Ledger, { sweep, most }: Step): Examined {
   forgetNodes(ledger, job, runs, forgets.nodes);
   const { forMs, id } = next.at(-1)?.purpose ?? forgets.after;
   return { sweep: { ...sweep, forgets: { ...forgets, after: { forMs, id } } }, examined: next.length };
-}
-
-function copyResults(ledger: Ledger, { jobId, sweep, most }: Step): Examined {
-  const { job, copiesAfter } = sweep;
-  if (copiesAfter === undefined) return { sweep, examined: 0 };
-  const next = firstUndonePlans(ledger.runs.reads, job, most, copiesAfter);
-  for (const run of next) replaceUndonePlan(ledger.overlay, jobId, run, withPassedResults(ledger, run));
-  const { forMs, id } = next.at(-1)?.purpose ?? copiesAfter;
-  return { sweep: { ...sweep, copiesAfter: { forMs, id } }, examined: next.length };
 }
 
 /** Returns the number of runs that it has ended. */

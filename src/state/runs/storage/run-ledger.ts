@@ -10,7 +10,6 @@ import { DayLedger } from '../days/day-ledger.ts';
 import { noteDeletedAttempt } from '../history/attempt-counts.ts';
 import { HistoryLedger } from '../history/history.ts';
 import { replacesResult } from '../history/outcome-ranges.ts';
-import { planLeftJob } from '../planned/plan-events.ts';
 import { PlanLedger } from '../planned/plan-ledger.ts';
 import { hasBegun, isApart, isOpenRun } from '../planned/planned-record.ts';
 import {
@@ -111,7 +110,6 @@ export class RunLedger {
   /** Deletes a run that has no attempts. If it never started, another record explains why. */
   remove(run: Run, before: Run | undefined = this.get(run)): void {
     this.#runs.delete(keyOfRun(run.job, run.runStamp), before);
-    planLeftJob(this, run);
     if (!isRunResult(run.result)) return;
     if (replacesResult(run)) this.#countAbsence(run);
     this.history.add(run);

@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
-import { RELEASE_011_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { limits as cycleLimits } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import { notDoneRuns } from '../../../../../src/state/runs/not-done/not-done-reads.ts';
-import { limits, undoneTotalsOf, writeUndonePlan } from '../../../../../src/state/runs/not-done/undone-plans.ts';
+import { limits, replaceUndonePlan } from '../../../../../src/state/runs/not-done/undone-plans.ts';
 import { limits as sweepLimits } from '../../../../../src/state/runs/planned/sweep-plans.ts';
 import { type AttemptRecord, keyOfRun } from '../../../../../src/state/runs/records.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
@@ -131,20 +130,17 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
   it('gets the same if release 0.11 has listed the steps', () => {
     const chain = new Chain({ placement: 'parent' });
     const { state } = chain;
-    for (const key of numbers(18)) {
-      chain.remind(key, [`n${key % 7}`]);
-      state.useRules(RELEASE_011_LEVEL, (ledger) => {
-        for (const listed of notDoneRuns(ledger.runs.reads, jobName('log'))) {
-          const { passed: _, ...withoutCopies } = listed;
-          writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), listed, -1);
-          writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), withoutCopies, 1);
-        }
-      });
-    }
+    state.setJob('remind', { ...state.job('remind'), retention: null });
+    for (const key of numbers(18)) chain.remind(key, [`n${key % 7}`]);
+    state.rewrite((ledger) => {
+      for (const listed of notDoneRuns(ledger.runs.reads, jobName('log'))) {
+        const { passed: _, ...withoutCopies } = listed;
+        replaceUndonePlan(ledger.overlay, ledger.idOf(listed.job), listed, withoutCopies);
+      }
+    });
     expect(state.attemptsOfJob('remind')).toHaveLength(18);
-    state.adoptRules();
-    expect(undoneTotalsOf(state.reader, jobName('log')).withoutCopies).toBe(10);
-    chain.world.pass(1);
+    state.upgrade();
+    state.setJob('remind', { ...state.job('remind'), retention: { count: 5, age: null } });
     for (const key of numbers(4)) chain.remind(18 + key, ['n0']);
     chain.expectCompleteReruns(22);
   });

@@ -1,9 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { singleKey } from '../../../../../src/state/machine/keys.ts';
-import { Ledger } from '../../../../../src/state/machine/ledger.ts';
-import { PREVIOUS_STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
-import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { singles } from '../../../../../src/state/machine/tables.ts';
+import { epoch, jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { previousPausedJob } from '../../../../../src/state/conversion/previous-records.ts';
+import { endHold, oldestDeliveries } from '../../../../../src/state/inbound/deliveries.ts';
+import { tableKey } from '../../../../../src/state/machine/keys.ts';
+import { encodeFields, fields } from '../../../../../src/state/machine/table-row.ts';
+import { pausedJobKey } from '../../../../../src/state/pauses/schedule-pauses.ts';
+import { eventsIn } from '../../../../../src/state/problems/job-events.ts';
+import { partKey } from '../../../../../src/state/problems/problem-reads.ts';
+import { forRequest } from '../../../../../src/state/runs/launch/purposes.ts';
+import { takeNotDone } from '../../../../../src/state/runs/not-done/not-done-ledger.ts';
+import { planOfKey } from '../../../../../src/state/runs/planned/find-plan.ts';
+import { countKey } from '../../../../../src/state/runs/planned/plan-keys.ts';
+import { countUpcoming } from '../../../../../src/state/runs/planned/plan-lists.ts';
+import { workOfPlan } from '../../../../../src/state/runs/planned/planned-record.ts';
+import { FateWorld } from '../../../../support/api/fate-world.ts';
+import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -13,17 +24,14 @@ function withoutEnding(output: string, droppedBytes: number): StateHarness {
   state.setJob('a');
   state.run('a');
   state.finish(state.running('a')[0]!, 'failed', output, undefined, undefined, droppedBytes);
-  const ledger = new Ledger(state.reader);
   const { ending: _, ...attempt } = state.reader.attemptsOfJob(state.job('a').name)[0]!;
-  ledger.runs.putAttempt(attempt);
-  state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
+  state.rewrite((ledger) => ledger.runs.putAttempt(attempt));
   return state;
 }
 
-function upgrade({ store, reader }: StateHarness): StateHarness {
-  const counters = singles.counters.encode({ ...reader.meta(), format: PREVIOUS_STATE_FORMAT });
-  store.publish([{ key: singleKey('counters'), value: counters }]);
-  return new StateHarness(store);
+function upgrade(state: StateHarness): StateHarness {
+  state.upgrade();
+  return state;
 }
 
 function restore(state: StateHarness): StateHarness {
@@ -61,4 +69,97 @@ describe.each([
       expect(state.reader.attemptsOfJob(state.job('a').name)).toMatchObject([{ ending }]);
     },
   );
+});
+
+describe('a planned run that release 0.10 has left among the runs of its job', () => {
+  const remind = jobName('remind');
+
+  function withEndedRun(outcome: 'succeeded' | 'repeated'): ReminderWorld {
+    const world = new ReminderWorld({ retention: { count: 1, age: null } });
+    world.fails = () => outcome === 'repeated';
+    world.put('k');
+    world.pass(HOUR_MS);
+    world.state.rewrite((ledger) => {
+      const { runs } = ledger;
+      const own = planOfKey(runs.reads, remind, 'k')!;
+      const run = { ...runs.get(own.run)!, plan: runs.get(own.run)!.plan! };
+      takeNotDone(ledger, remind, workOfPlan(run));
+      runs.plans.change(own, 'succeed', run, 'job');
+      if (outcome === 'repeated') runs.history.markRepeated(remind, run.scheduledAtMs);
+    });
+    world.fails = () => false;
+    world.state.upgrade();
+    return world;
+  }
+
+  it.each(['succeeded', 'repeated'] as const)('counts as done if it has %s, until its key expires', (outcome) => {
+    const world = withEndedRun(outcome);
+    for (const key of ['l', 'm', 'n']) {
+      world.put(key);
+      world.pass(HOUR_MS);
+    }
+    expect(world.state.attemptsOfJob('remind').map(({ input }) => input?.params.text)).not.toContain('k');
+    expect(world.read('k').result).toBe('succeeded');
+    world.pass(48 * HOUR_MS);
+    world.put('o');
+    expect(planOfKey(world.state.reader, remind, 'k')).toBeUndefined();
+  });
+});
+
+it('an upgrade counts the upcoming planned runs that release 0.11 has not counted', () => {
+  const world = new ReminderWorld();
+  for (const key of ['k', 'l']) world.put(key);
+  world.state.rewrite((ledger) => ledger.overlay.table('planIndex').delete(countKey(ledger.idOf(jobName('remind')))));
+  world.state.upgrade();
+  world.put('m');
+  expect([...countUpcoming(world.state.reader, null)].map(([, runs]) => runs)).toEqual([3]);
+});
+
+it('a delivery that release 0.8 has kept for the end of a pause runs then, once, with its body', () => {
+  const world = new FateWorld();
+  const { state } = world;
+  const job = jobName('a');
+  const resume = world.pause();
+  world.deliver(1);
+  const [delivery] = oldestDeliveries(state.reader, job, 'held', 1);
+  const { id, work, held } = delivery!;
+  state.rewrite((ledger) => endHold(ledger, job, delivery!));
+  const purpose = forRequest(work.forMs, stamp(BigInt(id)));
+  const paused = { note: stamp(0n), dueMs: work.forMs, isOwed: true, purpose };
+  const value = fields(previousPausedJob).encode({ ...paused, input: { params: held!.params, delivery: id } });
+  const key = tableKey('pausedJobs', pausedJobKey(state.reader.list('schedulePauses')[0]!, job)).slice();
+  state.store.publish([{ key, value }]);
+  state.upgrade();
+  resume();
+  expect([world.drain(), world.notDone(), world.deliver(1).outcome]).toEqual([['1'], [], 'duplicate']);
+});
+
+it('an alarm of release 0.7 becomes an event that recipients get', () => {
+  const state = withoutEnding('exit status 1\n', 0);
+  const times = { sinceMs: state.nowMs, raisedMs: wallMs(state.nowMs + 1) };
+  const alarm = { event: 'overdue', ...times, limit: '1h', explanation: '', attemptId: '' } as const;
+  state.rewrite(({ problems, overlay }) => {
+    const { problem, affected } = problems.ofJob(jobName('a'))[0]!;
+    const alarms = [{ alarm, revision: 1, isOver: false }];
+    overlay.table('affectedJobs').put(partKey(problem.id, 'a'), { ...affected, alarms });
+  });
+  state.upgrade();
+  const events = eventsIn('', state.reader.list('affectedJobs')[0]!);
+  expect(events.find(({ type }) => type === 'overdue')?.order).toBeGreaterThan(0);
+});
+
+it('a launch that an early release has remembered with its job is not applied twice', () => {
+  const state = new StateHarness();
+  state.setJob('a');
+  const origin = { node: nodeName('s'), actor: 'api', epoch: 1, sequence: 7 };
+  const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
+  const command = { type: 'run', name: jobName('a'), nowNs: wallNsOf(state.nowMs), targets } as const;
+  const result = state.apply(command, origin);
+  const keys: string[] = [];
+  state.reader.scan('remembered', '', (key, one) => one.sequence !== 7 || keys.push(key) > 0);
+  const { runStamp } = state.running('a')[0]!;
+  const value = encodeFields([1, 7, ['launched', ['the job'], runStamp]]);
+  state.store.publish([{ key: tableKey('remembered', keys[0]!).slice(), value }]);
+  state.upgrade();
+  expect([state.apply(command, origin), state.job('a').openRuns]).toEqual([result, 1]);
 });

@@ -91,18 +91,22 @@ describe('runs that are due before a pause, but have not started', () => {
     for (const record of state.running(name)) state.finish(record, 'success');
   };
 
-  it('waiting runs are skipped without storing their parent runs if an older release may have triggered them', () => {
-    const state = new StateHarness();
+  it('a join that only waited for a parent that it has lost gets the other result after the pause', () => {
+    const state = upgradedState();
+    const after = { jobs: ['load', 'check'].map(jobName), when: 'all', on: 'success', within: '12h' } as const;
     state.setJob('load');
-    state.setJob('report', { parentJob: jobName('load'), schedule: '' });
-    state.run('load');
+    state.setJob('check');
+    state.setJob('report', { after, schedule: '' });
+    state.launch('load', 1_000);
+    const [{ runStamp } = {}] = state.running('load');
     finishAll(state, 'load');
-    upgradedState(state);
+    state.setJob('report', { after: { ...after, jobs: [jobName('load')] }, schedule: '' });
     pause(state);
     state.assignAll();
     expect(state.running('report')).toEqual([]);
-    // Servers that were upgraded later haven't stored the parent runs, but must have the same records.
-    expect(state.reader.list('pausedJobs')).toMatchObject([{ follows: [] }]);
+    end(state);
+    state.assignAll();
+    expect(state.running('report')).toMatchObject([{ startedBy: { parents: [{ job: 'load', runStamp }] } }]);
   });
 
   it.each([

@@ -1,0 +1,60 @@
+import type { Ledger } from '../machine/ledger.ts';
+import { withPassedResults } from '../runs/chains/passed-results.ts';
+import type { NotDoneRun } from '../runs/not-done/records.ts';
+import {
+  findUndonePlan,
+  isPlannedWork,
+  replaceUndonePlan,
+  undoneTotalsOf,
+  writeUndonePlan,
+} from '../runs/not-done/undone-plans.ts';
+
+/**
+ * Releases before 0.12 list planned runs among the other work that is not done. Moves those among the next records to
+ * their own list. Returns whether further records may follow.
+ */
+export function moveUndonePlans(ledger: Ledger, most: number): boolean {
+  const { overlay } = ledger;
+  const table = overlay.table('notDone');
+  const next = new Map<string, NotDoneRun>();
+  const add = (key: string, run: NotDoneRun): boolean => {
+    next.set(key, run);
+    return next.size < most;
+  };
+  table.visit('', add, `${overlay.single('convertedWork') ?? ''}\0`);
+  for (const [key, run] of next) {
+    overlay.setSingle('convertedWork', key);
+    const job = isPlannedWork(run.purpose) ? ledger.job(run.job) : undefined;
+    if (job?.notDone == null) continue;
+    table.delete(key);
+    writeUndonePlan(overlay, ledger.idOf(job.name), run, 1);
+    // Release 0.10 hasn't counted them separately.
+    const planRecords = undoneTotalsOf(ledger.runs.reads, job.name).runs;
+    ledger.changeProgress(job, { notDone: { ...job.notDone, planRecords } });
+  }
+  return next.size === most;
+}
+
+/**
+ * Release 0.11 lists the planned work of a child without copies of what its parents have passed on. Adds them to the next
+ * records. Returns whether further records may follow.
+ */
+export function copyParentResults(ledger: Ledger, most: number): boolean {
+  const { overlay } = ledger;
+  const next = new Map<string, NotDoneRun>();
+  const add = (key: string, run: NotDoneRun): boolean => {
+    next.set(key, run);
+    return next.size < most;
+  };
+  overlay.table('undonePlans').visit('', add, `${overlay.single('copiedWork') ?? ''}\0`);
+  for (const [key, { follows, passed, purpose }] of next) {
+    overlay.setSingle('copiedWork', key);
+    if (follows === undefined || passed !== undefined) continue;
+    const jobId = key.slice(0, key.indexOf('\0'));
+    const job = overlay.table('undoneTotals').get(jobId)?.job;
+    const isOfExistingJob = job !== undefined && overlay.table('jobIds').get(job) === jobId;
+    const run = isOfExistingJob ? findUndonePlan(ledger.runs.reads, job, purpose) : undefined;
+    if (run !== undefined) replaceUndonePlan(overlay, jobId, run, withPassedResults(ledger, run));
+  }
+  return next.size === most;
+}
