@@ -47,7 +47,7 @@ export function releaseItems() {
       name: `mutant ${name}`,
       command: `${campaign} sim-mutants --report "$REPORT"`,
       argument: `--only ${name}`,
-      batchSize: 20,
+      batchSize: 40,
     })),
     { name: 'shipped HTTP server', command: withShippedServer.join(' ') },
     { name: 'packages', command: 'npm run package && npm run package:try' },

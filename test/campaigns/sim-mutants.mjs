@@ -149,13 +149,16 @@ const hunt = (patch) =>
     HUNT_CPU_SECONDS: cpuSecondsFor(patch),
   });
 
+/** Most patches fail with the same seed, and the unchanged sources only need to play it once. */
+const unchangedOutcomes = new Map();
+
 /** Whether the unchanged sources pass the seed that has failed with the patch. Seed 0 is the scenario of the patch. */
 async function passesWithout(patch, seed) {
-  const outcome = await simulate(copyForSimulation(), patch, {
-    HUNT_KNOWN_SEED: String(seed),
-    HUNT_SCENARIO: seed === 0 ? scenarioFor(patch) : undefined,
-    HUNT_CPU_SECONDS: '0',
-  });
+  const scenario = seed === 0 ? scenarioFor(patch) : undefined;
+  const key = [stormFor(patch), seed, scenario].join(' ');
+  const variables = { HUNT_KNOWN_SEED: String(seed), HUNT_SCENARIO: scenario, HUNT_CPU_SECONDS: '0' };
+  if (!unchangedOutcomes.has(key)) unchangedOutcomes.set(key, simulate(copyForSimulation(), patch, variables));
+  const outcome = await unchangedOutcomes.get(key);
   return outcome.failure === null && outcome.ownFailure === null && outcome.unended === null;
 }
 
