@@ -79,7 +79,8 @@ it("a report about runs doesn't read the many jobs that have none", () => {
   world.state.setJob('later', { schedule: '@at 2035-01-01T00:00:00Z' });
   const { reader } = world.state;
   vi.spyOn(reader, 'jobCount').mockReturnValue(20_000);
-  const list = vi.spyOn(reader, 'list');
+  const scan = vi.spyOn(reader, 'scan');
   expect(world.ask('GET', '/v1/runs/summary')[1].statuses.failed).toBe(FAILED);
-  expect(list.mock.calls.filter(([table]) => table === 'history')).toEqual([['history', 'remind\0']]);
+  const prefixes = scan.mock.calls.filter(([table]) => table === 'history').map(([, prefix]) => prefix);
+  expect(prefixes).toEqual(['remind\0']);
 });
