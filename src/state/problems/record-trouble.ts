@@ -3,7 +3,7 @@ import { wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Run } from '../runs/records.ts';
-import { kindOf } from './causes.ts';
+import { idOfCause, kindOf } from './causes.ts';
 import { chooseProblem, leaveOtherError, takeOverInterrupted } from './choose-problem.ts';
 import { runEventOf } from './job-events.ts';
 import { mayJoinProblemOfHost } from './many-hosts.ts';
@@ -67,7 +67,11 @@ function knownSinceMs(problems: ProblemLedger, { name }: JobRecord): WallMs | un
 /** Adds a run from a backup or an earlier release, or from before its job was disabled. Recipients already know it. */
 export function recordPastTrouble(problems: ProblemLedger, job: JobRecord, trouble: Trouble): void {
   const { run } = trouble.evidence;
-  const problem = chooseProblem(problems, job, trouble, null);
+  const chosen = chooseProblem(problems, job, trouble, null);
+  // Releases before 0.7 have shown this ID, and stored data must keep it. It is also the same after each restore.
+  const id = idOfCause(trouble.cause, run.state);
+  const keepsId = chosen.revision === 0 && chosen.downTags === null && problems.reads.get('problems', id) === undefined;
+  const problem = keepsId ? { ...chosen, id } : chosen;
   const stored = problems.reads.get('affectedJobs', partKey(problem.id, job.name));
   problems.affect(problem, { ...occurrenceOf(job, problem, trouble, null), formerState: run.state }, (before) => {
     // When a job is enabled again, its problem may still have the runs from before it was disabled.
