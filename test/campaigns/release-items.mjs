@@ -11,7 +11,12 @@ export const filesOfCampaigns = {
   kubernetes: ['test/cluster/kubernetes'],
   'kubernetes-faults': ['test/cluster/kubernetes-faults'],
   'pages --only tour': ['test/web/tour'],
-  upgrade: ['test/cluster/upgrade', 'test/simulation/previous-release'],
+  upgrade: [
+    'test/cluster/upgrade',
+    'test/cluster/upgraded-defaults',
+    'test/cluster/upgraded-pipeline',
+    'test/simulation/previous-release',
+  ],
   'year --upgrade': ['test/cluster/year-upgrade'],
 };
 
