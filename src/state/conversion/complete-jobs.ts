@@ -84,7 +84,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   };
 }
 
-/** Deletes the positions of the conversion, and converts the records that no ledger reads. */
+/** Deletes the records that track the progress of the conversion, and converts the remembered results of commands. */
 function lastWrites(store: Store): readonly StoreWrite[] {
   const positions = [
     'convertedJob',

@@ -87,7 +87,7 @@ class Repetitions {
   }
 }
 
-/** Converts a run that a backup from before 0.11 has as missed. The runs of its job must have been restored. */
+/** In a backup from before 0.11, a missed run stays missed after its rerun. Corrects this from the job's restored runs. */
 export function convertSavedPlan(
   ledger: Ledger,
   { hasHealth }: { readonly hasHealth?: boolean | undefined },

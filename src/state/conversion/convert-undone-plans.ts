@@ -36,8 +36,8 @@ export function moveUndonePlans(ledger: Ledger, most: number): boolean {
 }
 
 /**
- * Release 0.11 lists the planned work of a child without copies of what its parents have passed on. Adds them to the next
- * records. Returns whether further records may follow.
+ * To repeat a planned run of a child, its record needs copies of the outputs and values of its parents. Release 0.11
+ * doesn't store these. Adds them to at most `most` records, and returns true if it must be called again.
  */
 export function copyParentResults(ledger: Ledger, most: number): boolean {
   const { overlay } = ledger;

@@ -182,7 +182,7 @@ export const previousDelivery = record({
 });
 export type PreviousDelivery = Static<typeof previousDelivery>;
 
-/** `input`: release 0.8 has kept a delivery here for the end of the pause. */
+/** In release 0.8, `input` holds a webhook delivery that arrived during the pause, and runs after it. */
 export const previousPausedJob = record({ ...pausedJobFields, input: later(runInput) });
 export type PreviousPausedJob = Static<typeof previousPausedJob>;
 

@@ -40,7 +40,10 @@ export function readOutcomes(
   progress = state.get('progress', job),
 ) {
   const records: HistoryRecord[] = [];
-  state.scan('history', `${job}\0`, (_, record) => records.push(record) > 0);
+  state.scan('history', `${job}\0`, (_, record) => {
+    records.push(record);
+    return true;
+  });
   records.sort((a, b) => a.ordinal - b.ordinal);
   const ranges = records.flatMap((record) => record.ranges);
   const add = (_: string, run: Run): boolean => {
