@@ -367,6 +367,8 @@ describe('dialogs and forms', needsBrowser, () => {
     const theirs = [{ group: 'ops', role: 'viewer', jobs: '' }];
     await site.go(page, 'settings#login-groups');
     await page.getByText('No login groups yet').waitFor();
+    // A page that is still loading may read the list again, and then has no conflict.
+    await site.settle(page);
     await ask('PUT', '/v1/login/groups', theirs);
     await click('New login group');
     await page.getByLabel('Group', { exact: true }).fill('staff');
