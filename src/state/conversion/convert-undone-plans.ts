@@ -15,18 +15,12 @@ import {
  */
 export function moveUndonePlans(ledger: Ledger, most: number): boolean {
   const { overlay } = ledger;
-  const table = overlay.table('notDone');
-  const next = new Map<string, NotDoneRun>();
-  const add = (key: string, run: NotDoneRun): boolean => {
-    next.set(key, run);
-    return next.size < most;
-  };
-  table.visit('', add, `${overlay.single('convertedWork') ?? ''}\0`);
+  const next = nextRecords(ledger, 'notDone', overlay.single('convertedWork'), most);
   for (const [key, run] of next) {
     overlay.setSingle('convertedWork', key);
     const job = isPlannedWork(run.purpose) ? ledger.job(run.job) : undefined;
     if (job?.notDone == null) continue;
-    table.delete(key);
+    overlay.table('notDone').delete(key);
     writeUndonePlan(overlay, ledger.idOf(job.name), run, 1);
     // Release 0.10 hasn't counted them separately.
     const planRecords = undoneTotalsOf(ledger.runs.reads, job.name).runs;
@@ -41,12 +35,7 @@ export function moveUndonePlans(ledger: Ledger, most: number): boolean {
  */
 export function copyParentResults(ledger: Ledger, most: number): boolean {
   const { overlay } = ledger;
-  const next = new Map<string, NotDoneRun>();
-  const add = (key: string, run: NotDoneRun): boolean => {
-    next.set(key, run);
-    return next.size < most;
-  };
-  overlay.table('undonePlans').visit('', add, `${overlay.single('copiedWork') ?? ''}\0`);
+  const next = nextRecords(ledger, 'undonePlans', overlay.single('copiedWork'), most);
   for (const [key, { follows, passed, purpose }] of next) {
     overlay.setSingle('copiedWork', key);
     if (follows === undefined || passed !== undefined) continue;
@@ -57,4 +46,19 @@ export function copyParentResults(ledger: Ledger, most: number): boolean {
     if (run !== undefined) replaceUndonePlan(overlay, jobId, run, withPassedResults(ledger, run));
   }
   return next.size === most;
+}
+
+function nextRecords(
+  { overlay }: Ledger,
+  table: 'notDone' | 'undonePlans',
+  afterKey: string | undefined,
+  most: number,
+): ReadonlyMap<string, NotDoneRun> {
+  const next = new Map<string, NotDoneRun>();
+  const add = (key: string, run: NotDoneRun): boolean => {
+    next.set(key, run);
+    return next.size < most;
+  };
+  overlay.table(table).visit('', add, `${afterKey ?? ''}\0`);
+  return next;
 }

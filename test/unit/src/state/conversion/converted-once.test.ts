@@ -134,6 +134,49 @@ it('a delivery that release 0.8 has kept for the end of a pause runs then, once,
   expect([world.drain(), world.notDone(), world.deliver(1).outcome]).toEqual([['1'], [], 'duplicate']);
 });
 
+it('a delivery that a backup of 0.8 keeps for the end of a pause is listed with its body, and does not run', () => {
+  const source = new FateWorld();
+  source.pause();
+  const { id: pause } = source.state.reader.list('schedulePauses')[0]!;
+  const input = { params: { order: '1' }, delivery: '1' };
+  const dueInPauses = [{ pause, paused: { note: stamp(0n), dueMs: source.state.nowMs, isOwed: true, input } }];
+  const world = new FateWorld();
+  const { state } = world;
+  world.ask('DELETE', '/v1/jobs/a');
+  restoreBytes(state, backupBytes(source.state), (command) => {
+    if (command.type !== 'import') return void state.apply(command);
+    const items = command.items.map((item) => (item.type === 'job' ? { ...item, dueInPauses } : item));
+    state.apply({ ...command, items });
+  });
+  state.apply({ type: 'resumeSchedules', id: pause, nowNs: wallNsOf(state.nowMs), jobs: 100 });
+  expect([world.drain(), world.notDone()]).toEqual([[], ['missed 1']]);
+});
+
+it('a planned run that stays missed in a backup of 0.10, although a rerun has done it, is restored as done', () => {
+  const source = new ReminderWorld();
+  const remind = jobName('remind');
+  source.put('k');
+  source.ask('POST', '/v1/jobs/remind/toggle');
+  source.pass(HOUR_MS);
+  const missed = planOfKey(source.state.reader, remind, 'k')!.run;
+  source.ask('POST', '/v1/jobs/remind/toggle');
+  source.rerun();
+  source.pass(1_000);
+  expect([missed.result, source.delivered]).toEqual(['missed', ['k']]);
+  const restored = new StateHarness();
+  restored.nowMs = source.state.nowMs;
+  restoreBytes(restored, backupBytes(source.state), (command) => {
+    if (command.type !== 'import') return void restored.apply(command);
+    const items = command.items.map((item) =>
+      item.type === 'run' && item.run.plan !== undefined && item.run.runStamp === missed.runStamp
+        ? { ...item, run: missed }
+        : item,
+    );
+    restored.apply({ ...command, items, hasHealth: false });
+  });
+  expect(planOfKey(restored.reader, remind, 'k')?.run.result).toBe('succeeded');
+});
+
 it('an alarm of release 0.7 becomes an event that recipients get', () => {
   const state = withoutEnding('exit status 1\n', 0);
   const times = { sinceMs: state.nowMs, raisedMs: wallMs(state.nowMs + 1) };
