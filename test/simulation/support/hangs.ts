@@ -7,7 +7,7 @@ import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts
 import type { AttemptRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
-import { exclusiveJobs } from './jobs.ts';
+import { exclusiveJobs, slowRunMs } from './jobs.ts';
 import { hangMs } from './node-table.ts';
 import type { OneNode } from './one-node.ts';
 import { promised } from './promised.ts';
@@ -73,11 +73,14 @@ export class Hangs {
 
   /** Hangs an actor or the node for longer than the lease, while there are no other faults. */
   outliveLease(who: LongHang['who']): void {
-    // Started manually, because an earlier run that must not overlap might end before its lease does.
-    this.#under.http.request('POST', '/v1/jobs/slow/run', '', () => undefined);
+    // An earlier run that must not overlap might end before its lease does.
+    const { machine } = this.#under;
+    const earlier = machine.begunOf('slow').at(-1);
+    this.#simulation.runUntil(() => machine.begunOf('slow').at(-1) !== earlier, 5 * slowRunMs);
     this.#simulation.runFor(begunMs);
     const open = this.#open();
     const alone = this.#runningAlone();
+    expect(alone).toContain(machine.begunOf('slow').at(-1)?.executionId);
     if (who === 'node') {
       this.#tally.count('node paused');
       this.#under.node.freeze(longMs);
