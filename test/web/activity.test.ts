@@ -84,25 +84,6 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
     });
   });
 
-  it('redirects the addresses of former pages', async () => {
-    const moved = {
-      'jobs/shop-a/history?before=1': 'activity?job=shop-a&before=1',
-      'jobs/shop-a/graph': 'jobs/shop-a/chain',
-      'runs/reruns': 'activity?q=rerun',
-      'schedule/plan': 'schedule?plan=true',
-      'settings/audit': 'activity',
-      'settings/backups': 'settings#backups',
-    };
-    await visit('/ui/jobs', async (page) => {
-      for (const [before, now] of Object.entries(moved)) {
-        await page.goto(`/ui/${before}`);
-        await page.waitForURL(({ href }) => href.endsWith(`/ui/${now}`));
-      }
-      await page.getByRole('link', { name: 'Download backup' }).waitFor();
-      await takePicture(page, 'settings-backups');
-    });
-  });
-
   it('marks an undone change, and moves no row under the pointer', async () => {
     await create({ name: 'undone' }, { name: 'undone', retries: 2 });
     await visit('/ui/activity?q=undone', async (page) => {

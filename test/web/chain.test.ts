@@ -69,7 +69,7 @@ describe('the page of a chain', needsBrowser, () => {
       { name: 'join', schedule: '', after: { jobs: ['shop', 'bank'] } },
       { name: 'alert', schedule: '', after: { jobs: ['join'], on: 'failure' } },
     );
-    await visit('/ui/jobs/join/graph', async (page) => {
+    await visit('/ui/jobs/join/chain', async (page) => {
       await page.getByText('No run of this chain is stored.').waitFor();
       await page.getByText('If join fails').waitFor();
       // Parents are only changed in the form, which shows the effects.

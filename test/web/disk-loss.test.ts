@@ -68,7 +68,7 @@ describe('with only a browser', { ...needsBrowser, ...needsSocketOwners, timeout
         const unsaved = page.getByText('Nobody has saved the key of the secrets');
         await page.goto('/ui/problems');
         await unsaved.waitFor(slowly);
-        await page.goto('/ui/settings/backups');
+        await page.goto('/ui/settings#backups');
         const files = { backup: path.join(folder.path, 'saved.backup'), key: path.join(folder.path, 'secrets.key') };
         for (const [name, file] of Object.entries(files)) {
           const download = page.waitForEvent('download');
@@ -98,7 +98,7 @@ describe('with only a browser', { ...needsBrowser, ...needsSocketOwners, timeout
         await page.getByText('No jobs run on web1.').waitFor(slowly);
         await page.getByText('In another cluster').waitFor();
 
-        await page.goto('/ui/settings/backups');
+        await page.goto('/ui/settings#backups');
         await page.getByLabel('Restore a backup').setInputFiles(files.backup);
         await dialog.getByLabel('Take over the hosts').check();
         await dialog.getByRole('button', { name: 'Restore backup' }).click();

@@ -102,14 +102,6 @@ describe('the web UI', needsBrowser, () => {
       await page.getByRole('heading', { level: 1, name }).waitFor();
       expect(new URL(page.url()).pathname).toBe(`/ui/${address}`);
     }
-    for (const [old, address] of [
-      ['now?state=failed', 'problems?state=failed'],
-      ['time', 'schedule'],
-      ['fleet', 'nodes'],
-    ]) {
-      await page.goto(`/ui/${old}`);
-      await page.waitForURL(`**/ui/${address}`);
-    }
     await page.goto('/ui/jobs/palette-job/why');
     await page.locator('nav [aria-current="page"]', { hasText: 'Schedule' }).waitFor();
     await page.getByRole('link', { name: 'Live' }).waitFor();

@@ -329,7 +329,7 @@ describe('a job in the web UI', needsBrowser, () => {
     elsewhere.setJob('older', { owner: 'Prices' });
     const restored = await node().request({ method: 'POST', path: '/v1/restore', body: backupBytes(elsewhere) });
     expect(JSON.parse(restored.text)).toMatchObject({ jobs: 1, failed: [] });
-    await visit('/ui/jobs/older/history', async (page) => {
+    await visit('/ui/activity?job=older', async (page) => {
       await page.getByText("Older history isn't stored.").waitFor();
     });
   });
@@ -337,7 +337,7 @@ describe('a job in the web UI', needsBrowser, () => {
   it('the history of a job lists the changed lines of a script with their indentation', async () => {
     const script = (indent: string): object => shell(`if ready; then\n${indent}./import\nfi`);
     await create({ name: 'script', ...script('') }, { name: 'script', ...script('  ') });
-    await visit('/ui/jobs/script/history', async (page) => {
+    await visit('/ui/activity?job=script', async (page) => {
       await page.locator('.diff .new').first().waitFor();
       const lines = await page.locator('.diff p:not(.key)').allInnerTexts();
       expect(lines.slice(0, 4)).toEqual(['  if ready; then', '- ./import', '+   ./import', '  fi']);
@@ -350,7 +350,7 @@ describe('a job in the web UI', needsBrowser, () => {
       { name: 'winter', schedule: '@daily' },
       { name: 'winter', schedule: '@daily', owner: 'Catalogue' },
     );
-    await visit('/ui/jobs/winter/history', async (page) => {
+    await visit('/ui/activity?job=winter', async (page) => {
       const dialog = page.getByRole('dialog');
       await page
         .getByRole('button', { name: /^Restore/ })
@@ -371,7 +371,7 @@ describe('a job in the web UI', needsBrowser, () => {
     const [first, second] = [shell('export --all'), shell('export --new')];
     await create({ name: 'shared', ...first }, { name: 'shared', owner: 'Data', ...first });
     await create({ name: 'shared', owner: 'Data', ...second });
-    await visit('/ui/jobs/shared/history', async (page) => {
+    await visit('/ui/activity?job=shared', async (page) => {
       await page
         .getByRole('button', { name: /^Restore/ })
         .first()
@@ -467,7 +467,7 @@ describe('a job in the web UI', needsBrowser, () => {
       await create({ name, parent_job: 'beats' });
       await page.getByRole('link', { name }).first().waitFor();
     };
-    await visit('/ui/jobs/beats/graph', (page) => showsNew(page, 'echo-2'));
+    await visit('/ui/jobs/beats/chain', (page) => showsNew(page, 'echo-2'));
     await node().request({ method: 'POST', path: '/v1/jobs/beats/toggle' });
   });
 

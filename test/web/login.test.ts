@@ -207,7 +207,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     const { page, complaints } = await openPage(browser, node.url);
     const token = await tokenFor('shop', 'operator', 'shop-');
     expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
-    await page.goto('/ui/now');
+    await page.goto('/ui/problems');
     await page.getByRole('link', { name: 'Live' }).waitFor();
     await page.getByText('No problems').waitFor();
     for (const job of ['other', 'shop-feed']) await asAdmin('POST', `/v1/jobs/${job}/run?wait`);
@@ -270,7 +270,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await expect.poll(() => page.getByRole('menuitem').allTextContents()).toEqual(['View its schedule']);
 
     await asAdmin('POST', '/v1/schedule-pauses', { until: '2099-01-01T00:00:00Z', reason: 'Disk replacement' });
-    await page.goto('/ui/now');
+    await page.goto('/ui/problems');
     await page.getByText('root: Disk replacement').waitFor();
     await page.getByRole('button', { name: 'Logged in as vera, viewer' }).waitFor();
     expect(await page.getByRole('button', { name: /Resume|Pause schedules/ }).count()).toBe(0);

@@ -148,7 +148,7 @@ describe('the Nodes page', needsBrowser, () => {
     await new DkronClient(last).deleteAll();
     const job = { name: 'often', schedule: '@every 5s', executor: 'shell', executor_config: { command: 'true' } };
     await last.request({ method: 'POST', path: '/v1/jobs', body: JSON.stringify(job) });
-    await page.goto('/ui/now');
+    await page.goto('/ui/problems');
     await page.getByText('No problems').waitFor();
     await Promise.all(others.map((node) => node.kill()));
     await page.getByRole('heading', { name: /^No leader for .*: no runs start$/ }).waitFor();

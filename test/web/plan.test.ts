@@ -44,7 +44,7 @@ describe('the planner', needsBrowser, () => {
 
   it('applies no plan that differs from the selected change', async () => {
     await createNight();
-    await visit('/ui/schedule/plan', async (page) => {
+    await visit('/ui/schedule?plan=true', async (page) => {
       await page.getByRole('checkbox', { name: 'Select all jobs' }).check();
       const move = page.getByRole('button', { name: 'Move 3 jobs' });
       await move.and(page.locator(':enabled')).waitFor();

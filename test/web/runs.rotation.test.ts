@@ -329,7 +329,7 @@ describe('the Runs page', needsBrowser, () => {
     const due = [3, 2, 1].map((ago) => new Date((Math.floor(Date.now() / hourMs) - ago) * hourMs).toISOString());
     const request = { method: 'POST', path: '/v1/jobs/rebuild/backfill', body: JSON.stringify({ due_times: due }) };
     expect((await node().request(request)).status).toBe(202);
-    await visit('/ui/runs/reruns', async (page) => {
+    await visit('/ui/activity?q=rerun', async (page) => {
       const active = page.getByRole('listitem').filter({ hasText: 'Backfill of rebuild' });
       await active.getByText('0 of 3 runs finished').waitFor();
       await active.getByRole('button', { name: /^Stop/ }).click();

@@ -187,7 +187,7 @@ describe('tasks of users', needsBrowser, () => {
       const deletion = page.getByRole('listitem').filter({ hasText: `${names.length} jobs deleted` });
       await deletion.getByText('Undone', { exact: true }).waitFor();
       await expect.poll(jobs).toHaveLength(names.length);
-      await page.goto('/ui/settings/audit');
+      await page.goto('/ui/activity');
       await page.getByLabel('Search the activity').fill('oli deleted');
       await page
         .getByRole('listitem')
@@ -197,7 +197,7 @@ describe('tasks of users', needsBrowser, () => {
         .waitFor();
       await page.getByLabel('Search the activity').fill('problem acknowledged');
       await page.getByText('Problem acknowledged: invoices').first().waitFor();
-      await page.goto('/ui/settings/backups');
+      await page.goto('/ui/settings#backups');
       const download = page.waitForEvent('download');
       await page.getByRole('link', { name: 'Download backup' }).click();
       expect((await download).suggestedFilename()).toMatch(/\.backup$/);

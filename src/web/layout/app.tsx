@@ -37,25 +37,6 @@ const Settings = lazy(() => import('../pages/settings/settings.tsx'));
 const NodePage = lazy(() => import('../pages/nodes/node.tsx'));
 const NodesPage = lazy(() => import('../pages/nodes/nodes.tsx'));
 
-/** Pages that were renamed or merged: their previous and current paths. Bookmarks may contain the previous ones. */
-const renamedPages = [
-  ['/now', '/problems'],
-  ['/time', '/schedule'],
-  ['/fleet', '/nodes'],
-  ['/jobs/:name/graph', '/jobs/:name/chain'],
-  ['/jobs/:name/history', '/activity?job=:name'],
-  ['/runs/reruns', '/activity?q=rerun'],
-  ['/schedule/plan', '/schedule?plan=true'],
-  ['/settings/audit', '/activity'],
-  ['/settings/backups', '/settings#backups'],
-] as const;
-
-function movedAddress(path: string, job: string): string {
-  const { pathname, searchParams, hash } = new URL(path.replace(':name', encodeURIComponent(job)), location.origin);
-  const query = String(new URLSearchParams([...searchParams, ...new URLSearchParams(location.search)]));
-  return `${pathname}${query && `?${query}`}${hash}`;
-}
-
 /** Renders the page for the current address, together with the parts that all pages have in common. */
 export function App() {
   const [location] = useLocation();
@@ -105,11 +86,6 @@ export function App() {
               <Route path="/">
                 <Redirect to="/jobs" replace />
               </Route>
-              {renamedPages.map(([oldPath, path]) => (
-                <Route key={oldPath} path={oldPath}>
-                  {({ name = '' }: { readonly name?: string }) => <Redirect to={movedAddress(path, name)} replace />}
-                </Route>
-              ))}
               <Route>
                 <div className="head">
                   <h1>Page not found</h1>

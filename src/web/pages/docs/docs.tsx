@@ -14,9 +14,7 @@ const loaderOf = (path: string) => pages[`../../../../docs/${path}.md`];
 export default function DocsPage() {
   const { '*': path = '' } = useParams();
   const hash = useLocationProperty(() => location.hash);
-  // Released error messages contain addresses such as `/ui/docs/reference/limits`.
-  if (loaderOf(`reference/${path}`) !== undefined) return <Redirect replace to={`/docs/reference/${path}${hash}`} />;
-  if (path === '' || path === 'guide/README') return <Redirect replace to="/docs/README" />;
+  if (path === '') return <Redirect replace to="/docs/README" />;
   if (loaderOf(path) === undefined) {
     return (
       <Notice isBad isPage title="This page doesn't exist.">

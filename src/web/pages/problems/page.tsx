@@ -21,14 +21,9 @@ import { ProblemList } from './problem-list.tsx';
 /** Number of rows of each group that are listed at first, and number that each click adds. */
 const moreRows = 100;
 
-/** Names of lists that were part of this page in earlier releases. They are now on the Runs page. */
-const movedLists: readonly (string | null)[] = ['running', 'waiting', 'skipped'];
-
 /** Shows the causes of all current problems, the teams that own them, and how to solve them. */
 export default function ProblemsPage() {
   const [parameters] = useSearchParams();
-  const state = parameters.get('state');
-  if (movedLists.includes(state)) return <Redirect to={`/runs?result=${state}`} replace />;
   // Links in notifications contain a job but no team. The job may not belong to the team that the browser remembers.
   if (parameters.has('acknowledge') && !parameters.has('owner'))
     return <Redirect to={`/problems?${parameters}&owner=`} replace />;

@@ -98,7 +98,7 @@ function ImportLink({ create }: { readonly create: (work: () => Promise<unknown>
   const restore = async (file: File): Promise<void> => {
     if (await isBackupFile(file)) {
       chosenBackup.file = file;
-      navigate('/settings/backups');
+      navigate('/settings#backups');
     } else await restoreFile(file);
   };
   return (
