@@ -367,13 +367,16 @@ describe('dialogs and forms', needsBrowser, () => {
     const theirs = [{ group: 'ops', role: 'viewer', jobs: '' }];
     await site.go(page, 'settings#login-groups');
     await page.getByText('No login groups yet').waitFor();
-    // A page that is still loading may read the list again, and then has no conflict.
-    await site.settle(page);
-    await ask('PUT', '/v1/login/groups', theirs);
+    // The other tab saves at the last moment, because a page that has read the new list has no conflict.
+    await page.route('**/v1/login/groups?*', async (route) => {
+      if (route.request().method() === 'PUT') await ask('PUT', '/v1/login/groups', theirs);
+      await route.continue();
+    });
     await click('New login group');
     await page.getByLabel('Group', { exact: true }).fill('staff');
     await click('Save');
     await inDialog('The login groups were changed in the meantime');
+    await page.unroute('**/v1/login/groups?*');
     expect(await ask('GET', '/v1/login/groups')).toEqual(theirs);
   });
 

@@ -67,7 +67,7 @@ describe('the documentation in the web interface', needsBrowser, () => {
   });
 
   it.each([
-    ['limits', 'Limits'],
+    ['reference/limits', 'Limits'],
     ['migrate/comparison', 'Comparison'],
     ['operate/company-login', 'Company login'],
   ])('shows %s with tables that wrap, and without barriers', async (path, title) => {
