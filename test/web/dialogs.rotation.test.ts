@@ -367,7 +367,7 @@ describe('dialogs and forms', needsBrowser, () => {
     const theirs = [{ group: 'ops', role: 'viewer', jobs: '' }];
     await site.go(page, 'settings#login-groups');
     await page.getByText('No login groups yet').waitFor();
-    // The other tab saves at the last moment, because a page that has read the new list has no conflict.
+    // Change the list just before the save reaches the server. Otherwise, the page may reload it first, and see no conflict.
     await page.route('**/v1/login/groups?*', async (route) => {
       if (route.request().method() === 'PUT') await ask('PUT', '/v1/login/groups', theirs);
       await route.continue();

@@ -73,7 +73,7 @@ export class Hangs {
 
   /** Hangs an actor or the node for longer than the lease, while there are no other faults. */
   outliveLease(who: LongHang['who']): void {
-    // An earlier run that must not overlap might end before its lease does.
+    // Wait for a new run of the slow job, so that it is still running when the node's lease expires.
     const { machine } = this.#under;
     const earlier = machine.begunOf('slow').at(-1);
     this.#simulation.runUntil(() => machine.begunOf('slow').at(-1) !== earlier, 5 * slowRunMs);
