@@ -40,11 +40,15 @@ export function releaseItems() {
   const files = testFiles().filter((file) => !inCampaigns.includes(stemOf(file)));
   const campaign = 'node test/campaigns/main.mjs';
   return [
+    { name: 'programs', command: 'test/campaigns/release-host.sh' },
     { name: 'checks', command: 'npm run typecheck && npm run lint -- --error-on-warnings' },
+    // These come before the test files, because `campaign kubernetes` installs a validator that a unit test needs.
+    { name: 'packages', command: 'npm run package && npm run package:try' },
+    ...Object.keys(filesOfCampaigns).map((name) => ({ name: `campaign ${name}`, command: `${campaign} ${name}` })),
     ...files.map((name) => ({
       name,
-      // Without the variable, the installation from a git URL isn't tested.
-      command: 'INSTALL=git node test/runner/main.mjs --report "$REPORT"',
+      // Without the variables, the installation from a git URL and the login with Keycloak aren't tested.
+      command: 'INSTALL=git KEYCLOAK="$HOME/.cache/carillon/keycloak" node test/runner/main.mjs --report "$REPORT"',
       argument: name,
       batchSize: batchSizeOf(name),
     })),
@@ -55,8 +59,6 @@ export function releaseItems() {
       batchSize: 40,
     })),
     { name: 'shipped HTTP server', command: withShippedServer.join(' ') },
-    { name: 'packages', command: 'npm run package && npm run package:try' },
-    ...Object.keys(filesOfCampaigns).map((name) => ({ name: `campaign ${name}`, command: `${campaign} ${name}` })),
   ];
 }
 

@@ -17,6 +17,13 @@ describe('the items of a release', () => {
     expect(names).toEqual(expect.arrayContaining([...mutants, 'packages', 'campaign upgrade', 'campaign docker']));
   });
 
+  it('install the programs before anything needs them', () => {
+    expect(names[0]).toBe('programs');
+    expect(names.indexOf('campaign kubernetes')).toBeLessThan(
+      names.indexOf('test/unit/src/packaging/kubernetes.test.ts'),
+    );
+  });
+
   it('contain each test file, or a campaign that runs it', () => {
     const others = testFiles().filter((file) => !names.includes(file));
     expect(others.map(stemOf).sort()).toEqual(Object.values(filesOfCampaigns).flat().sort());
