@@ -41,7 +41,7 @@ export function releaseItems() {
   const campaign = 'node test/campaigns/main.mjs';
   return [
     { name: 'programs', command: 'test/campaigns/release-host.sh' },
-    { name: 'checks', command: 'npm run typecheck && npm run lint -- --error-on-warnings' },
+    { name: 'checks', command: 'npm run build && npm run typecheck && npm run lint -- --error-on-warnings' },
     // These come before the test files, because `campaign kubernetes` installs a validator that a unit test needs.
     { name: 'packages', command: 'npm run package && npm run package:try' },
     ...Object.keys(filesOfCampaigns).map((name) => ({ name: `campaign ${name}`, command: `${campaign} ${name}` })),
