@@ -197,6 +197,9 @@ export class SwimCore {
   }
 
   receive(now: MonoMs, from: Endpoint, datagram: Datagram, out: SwimEffect[]): void {
+    // A node that has restarted without its data knows no others, so it couldn't tell them. It needs the member list.
+    if (datagram.type === 'ack' && datagram.updates.some((update) => this.#isUnnoticedRestart(update, from)))
+      out.push({ type: 'sync', with: from });
     for (const update of datagram.updates) this.#learn(now, update, from, out);
     const send = this.#sender(out);
     switch (datagram.type) {
@@ -225,6 +228,15 @@ export class SwimCore {
         assertNever(datagram);
     }
     this.#end(now, out);
+  }
+
+  /** Whether the sender announces a restart, although it has counted as running all the time. */
+  #isUnnoticedRestart(update: Update, from: Endpoint): boolean {
+    if (update.type !== 'announced' || !isSameEndpoint(from, update.announcement)) return false;
+    const known = this.member(update.announcement.name);
+    return (
+      known !== undefined && this.#isOther(known) && known.announcement.generation < update.announcement.generation
+    );
   }
 
   /**

@@ -33,6 +33,20 @@ describe('membership', () => {
     expect(cluster.runUntil(() => cluster.isAgreed, 60_000)).toBe(true);
   });
 
+  it.each([1, 2, 3, 4, 5])(
+    'servers that return at once with empty disks soon know the agents, with seed %i',
+    (seed) => {
+      const cluster = new SwimCluster(seed);
+      const names = ['s1', 's2', 's3'];
+      for (const name of [...names, 'a1', 'a2']) cluster.add(name);
+      cluster.acquaint();
+      for (const name of names) cluster.node(name).isDown = true;
+      const servers = names.map((name) => cluster.add(name, cluster.node(name).at));
+      for (const server of servers.slice(1)) cluster.join(server, cluster.node('s1'));
+      expect(cluster.runUntil(() => cluster.isAgreed, 5_000)).toBe(true);
+    },
+  );
+
   it('all nodes agree on the members after any sequence of faults', () => {
     const faults = fc.array(fc.tuple(fault, fc.integer({ min: 0, max: 20_000 })), { maxLength: 12 });
     fc.assert(
