@@ -24,6 +24,7 @@ describe('servers that have lost data', () => {
   const untilLogged = (node: NodeProcess, text: string): Promise<boolean> =>
     waitUntil(async () => (node.log.includes(text) ? true : undefined), {
       what: `${node.name} logs ${text}`,
+      seen: () => node.log,
       deadlineMs: 60_000,
     });
   const leader = (among: readonly NodeProcess[]): Promise<NodeProcess> =>
