@@ -197,7 +197,8 @@ export class SwimCore {
   }
 
   receive(now: MonoMs, from: Endpoint, datagram: Datagram, out: SwimEffect[]): void {
-    // A node that has restarted without its data knows no others, so it couldn't tell them. It needs the member list.
+    // A restarted node normally announces itself. If only a ping reveals the restart, the node may have lost its member
+    // list together with its data, so the two nodes exchange their lists.
     if (datagram.type === 'ack' && datagram.updates.some((update) => this.#isUnnoticedRestart(update, from)))
       out.push({ type: 'sync', with: from });
     for (const update of datagram.updates) this.#learn(now, update, from, out);
@@ -230,7 +231,7 @@ export class SwimCore {
     this.#end(now, out);
   }
 
-  /** Whether the sender announces a restart, although it has counted as running all the time. */
+  /** Whether the update says that its sender has restarted, while this node still lists the old process as running. */
   #isUnnoticedRestart(update: Update, from: Endpoint): boolean {
     if (update.type !== 'announced' || !isSameEndpoint(from, update.announcement)) return false;
     const known = this.member(update.announcement.name);

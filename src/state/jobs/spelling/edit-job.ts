@@ -23,7 +23,8 @@ export function readValue(executor: string, path: string, text: string): unknown
 /** Returns the `shell` that a file would have to set for this job. Empty if it follows from the command. */
 export function chosenShellOf(job: JsonObject): string {
   const stored = settingsOf(job);
-  // `shell: true` only repeats what `#!/bin/sh` says. If it counted as a choice, a new first line would have no effect.
+  // Here, `shell: true` and the script's `#!/bin/sh` select the same shell. The key is dropped, because it would
+  // otherwise override a different `#!` line that the user writes later.
   if (stored.shell === 'true' && interpreterFor(textOf(stored, 'command')) === SHELL) return '';
   const written = writeJob({ executor: job.executor, executor_config: job.executor_config });
   return textOf(written, 'shell') || textOf(settingsOf(written), 'shell');
