@@ -312,7 +312,10 @@ export class ClusterPeers {
     this.leadershipPublisher.refresh(core);
     if (!isCommitted) return;
     const namesOf = (votes: boolean): string[] =>
-      servers.filter((each) => each.votes === votes).map(({ name, id }) => name || id);
+      servers
+        .filter((each) => each.votes === votes)
+        .map(({ name, id }) => name || id)
+        .sort();
     this.#context.log.info('the servers of the cluster have changed', {
       voters: namesOf(true).join(' '),
       learners: namesOf(false).join(' '),

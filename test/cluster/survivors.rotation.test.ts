@@ -21,8 +21,8 @@ describe('servers that have lost data', () => {
     await Promise.all(nodes.map((node) => node.dispose()));
   });
 
-  const untilLogged = (node: NodeProcess, text: string): Promise<boolean> =>
-    waitUntil(async () => (node.log.includes(text) ? true : undefined), {
+  const untilLogged = (node: NodeProcess, text: string, from = 0): Promise<boolean> =>
+    waitUntil(async () => (node.log.includes(text, from) ? true : undefined), {
       what: `${node.name} logs ${text}`,
       seen: () => node.log,
       deadlineMs: 60_000,
@@ -58,8 +58,9 @@ describe('servers that have lost data', () => {
     await expect(copied.boot()).rejects.toThrow(/recover --rejoin/);
     expect(recover(copied, '--skip-index', '1', '--yes')).toMatchObject({ status: 3 });
     expect(recover(copied, '--rejoin', '--yes')).toMatchObject({ status: 0 });
+    const loggedBefore = copied.log.length;
     await copied.boot();
-    await untilLogged(copied, '"voters":"s1 s2 s3"');
+    await untilLogged(copied, '"voters":"s1 s2 s3"', loggedBefore);
 
     // Two of the three servers are lost permanently.
     await Promise.all([first.stop('SIGKILL'), other.stop('SIGKILL'), copied.stop()]);

@@ -72,6 +72,8 @@ describe('servers that join and leave a cluster', () => {
     fleet.simulation.runUntil(isBack, 20_000);
     fleet.simulation.runUntil(() => votersOf(fleet) === 2, 20_000);
     fleet.simulation.runUntil(() => votersOf(fleet) === 3, 20_000);
+    const lastList = fleet.leader()?.node.logLines.findLast(({ fields }) => fields?.voters !== undefined);
+    expect(lastList?.fields?.voters).toBe('s1 s2 s3');
     // The server can vote again: without its vote, there would be no majority after the leader has crashed.
     fleet.leader()?.crash();
     fleet.awaitLeader();
