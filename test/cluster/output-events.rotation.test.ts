@@ -75,6 +75,7 @@ describe.each(engines)('output events of a node with %s', (_engine, options) => 
   it('output events are retained for a client that reconnects in time, even if it is the only one', async () => {
     await inScene(node, async (scene) => {
       const first = await scene.listen(OUTPUT);
+      const beforeRun = lastId(first);
       const [done, go] = [fileIn(scene, 'done'), fileIn(scene, 'go')];
       await scene.run('noisy', `while [ ! -e ${go} ]; do echo -n; sleep 0.02; done; ${writeLines(done)}`);
       writeFileSync(go, '');
@@ -88,6 +89,9 @@ describe.each(engines)('output events of a node with %s', (_engine, options) => 
       await waitUntil(() => assembled(first, back).length >= written.length, { what: 'the rest of the output' });
       expect(assembled(first, back) === written).toBe(true);
       expect(messagesOf(back).filter(({ type }) => type === 'missed')).toEqual([]);
+      // The next test shares the node, and must not receive the end of this run.
+      const last = await scene.listen(`${EVERYTHING}&from=${beforeRun}`);
+      await waitUntil(() => ends(last) === 1, { what: 'the run has ended' });
     });
   });
 
