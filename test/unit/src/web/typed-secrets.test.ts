@@ -60,10 +60,9 @@ describe('unsaved input in the browser', () => {
     expect(forgottenIn(stored)).toEqual([]);
   });
 
-  it('secrets are removed from unsaved input quickly, even if it contains a very long word', () => {
-    const startedAtMs = performance.now();
-    withoutSecrets(command('a'.repeat(200_000)), {});
-    expect(performance.now() - startedAtMs).toBeLessThan(1_000);
+  it('unsaved input with a very long word is kept, which a quadratic search would never finish', () => {
+    const draft = command('a'.repeat(1_000_000));
+    expect(withoutSecrets(draft, {})).toEqual(draft);
   });
 });
 
