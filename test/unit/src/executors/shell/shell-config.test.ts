@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +10,8 @@ import { type Config, modes, ShellJobs } from '../../../../support/processes/she
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const isRoot = process.getuid?.() === 0;
+/** In a container, the user ID may have no account, and therefore no name. */
+const accountVariables = spawnSync('id', ['-un']).status === 0 ? ['LOGNAME', 'USER'] : [];
 let folder = '';
 
 beforeAll(() => {
@@ -294,11 +297,10 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
         'HOME=/root',
         'LANG=C.UTF-8',
         'LC_ALL=xx_XX.UTF-8',
-        `LOGNAME=${userInfo().username}`,
         'MINE=1',
         `PATH=${process.env.PATH}`,
         'TZ=Asia/Kathmandu',
-        `USER=${userInfo().username}`,
+        ...accountVariables.map((name) => `${name}=${userInfo().username}`),
         'words=w',
       ].sort(),
     );
@@ -316,7 +318,7 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
       .split('\n')
       .map((line) => line.slice(0, line.indexOf('=')));
     expect(names.filter((name) => !/^(?:CARILLON_|SHLVL$)/.test(name)).sort()).toEqual(
-      ['ENV_JOB_NAME', 'HOME', 'LANG', 'LC_ALL', 'LOGNAME', 'MINE', 'PATH', 'TZ', 'USER'].sort(),
+      ['ENV_JOB_NAME', 'HOME', 'LANG', 'LC_ALL', 'MINE', 'PATH', 'TZ', ...accountVariables].sort(),
     );
   });
 });
