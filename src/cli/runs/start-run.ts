@@ -93,9 +93,19 @@ export async function inputOf(
   const node = options.node?.[0];
   const given = Object.entries({ command, env, node }).filter(([, value]) => value !== undefined);
   if (param.size + given.length === 0 && again === undefined) return null;
-  const before = again === undefined ? {} : await inputOfAttempt(client, name, again, host);
+  const before = again === undefined ? {} : await inputOfAttempt(client, name, await attemptOf(client, again), host);
   const params = isJsonObject(before.params) ? before.params : {};
   return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
+}
+
+/** The ID of a run only stands for an attempt if the run has one node. All nodes have the same input, so any will do. */
+async function attemptOf(client: ApiClient, id: string): Promise<string> {
+  const run = await client.send({ method: 'GET', path: `v1/runs/${encodeURIComponent(id)}`, about: 'the run' });
+  const attempts = run.status === 200 ? objectsOf(objectIn(run), 'attempts') : [];
+  const started = attempts.filter((attempt) => idOf(attempt) !== '');
+  const nodes = new Set(started.map((attempt) => textOf(attempt, 'node_name')));
+  const [first] = started;
+  return first !== undefined && nodes.size > 1 ? idOf(first) : id;
 }
 
 async function inputOfAttempt(client: ApiClient, name: string, id: string, host: CliHost): Promise<JsonObject> {

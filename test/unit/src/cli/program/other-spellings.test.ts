@@ -68,6 +68,15 @@ it('`rerun --again` shows the input of the earlier run, and only starts it with 
   expect(inputs().slice(1)).toEqual([{ params: { day: 'monday', note: '2' }, command: 'true' }]);
 });
 
+it('`rerun --again` accepts the ID of a run on several nodes, but only with its own job', async () => {
+  api.create({ name: 'report', params: [{ name: 'day' }], schedule: '@manually' });
+  api.harness.state.run('report', ['n0', 'n1'], { params: { day: 'monday' } });
+  api.harness.runToEnd();
+  const [{ run }] = JSON.parse((await cli('runs report --attempts --json')).out);
+  expect(await cli(`rerun report --again ${run}`)).toMatchObject({ out: 'Will run report with day=monday\n' });
+  expect(await cli(`rerun load --again ${run}`)).toMatchObject({ exitCode: 2 });
+});
+
 it.each([
   ['--failed-nodes --run', 'requires the name of one job'],
   ['load --job other --failed-nodes --run', 'requires the name of one job'],
