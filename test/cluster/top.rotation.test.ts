@@ -76,7 +76,7 @@ describe('carillon top on a terminal', () => {
         /^carillon top {3}http:\n3 jobs {3}[12] running\n\n(Problems|Running, sorted by d)\n\d+ more below {3}q qu$/,
       );
       terminal.type('j');
-      await terminal.untilShown(/\n\n {2}(CAUSE|JOB) .*\n\d+ more below/);
+      await terminal.untilShown(/\n\n {2}(ID|JOB) .*\n\d+ more below/);
       terminal.resize({ columns: 100, rows: 40 });
       await terminal.untilShown(/ 1 waiting .*\nFailing\n.*\nRecent events\n.*\nq quit .*scroll$/s);
       terminal.resize({ columns: 1, rows: 1 });

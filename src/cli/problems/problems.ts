@@ -11,8 +11,8 @@ import type { TimeFormat } from '../show/time-zone.ts';
 import { problemStateWords, quantity } from '../show/words.ts';
 import { showProblem } from './show-problem.ts';
 
-export const causeColumns: readonly Column[] = [
-  'CAUSE',
+export const problemColumns: readonly Column[] = [
+  'ID',
   'SINCE',
   { title: 'JOBS', align: 'right' },
   'STATE',
@@ -29,32 +29,32 @@ interface AcknowledgeOptions extends ApiOptions {
 export function addProblemsCommand(program: Command, host: CliHost): void {
   const problems = program.command('problems').description('List, show and acknowledge problems, grouped by cause');
   addApiOptions(
-    problems.command('list', { isDefault: true }).description('List the causes of current problems').usage('[options]'),
-  ).action((options: ApiOptions) => listCauses(options, host));
+    problems.command('list', { isDefault: true }).description('List the current problems').usage('[options]'),
+  ).action((options: ApiOptions) => listProblems(options, host));
   addApiOptions(
     problems
-      .command('show <cause>')
+      .command('show <id>')
       .description('Show an open or resolved problem: its jobs, its error, what it blocks, and what was done')
-      .usage('<cause> [options]'),
-  ).action((cause: string, options: ApiOptions) => showProblem(cause, options, host));
+      .usage('<id> [options]'),
+  ).action((id: string, options: ApiOptions) => showProblem(id, options, host));
   addApiOptions(
     problems
-      .command('acknowledge <cause>')
+      .command('acknowledge <id>')
       .description('Acknowledge a problem, which stops its alerts by email and chat until it gets worse')
-      .usage('<cause> [options]')
+      .usage('<id> [options]')
       .option('--note <text>', 'Note for others, for example what is being done')
       .option('--until <time>', 'When to be notified again: morning (08:00), 06:00, 2h or 2030-01-31T09:00:00Z')
       .option('--name <name>', 'Your name, if you use no token'),
-  ).action((cause: string, options: AcknowledgeOptions) => acknowledge(cause, options, host));
+  ).action((id: string, options: AcknowledgeOptions) => acknowledge(id, options, host));
   addApiOptions(
     problems
-      .command('reopen <cause>')
+      .command('reopen <id>')
       .description('Remove the acknowledgement of a problem, so that its alerts are sent again')
-      .usage('<cause> [options]'),
-  ).action((cause: string, options: ApiOptions) => reopen(cause, options, host));
+      .usage('<id> [options]'),
+  ).action((id: string, options: ApiOptions) => reopen(id, options, host));
 }
 
-async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+async function listProblems({ api, json }: ApiOptions, host: CliHost): Promise<void> {
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     // The table has a row for each cause, and needs no list of their jobs. With `_end=0`, it wouldn't get the causes.
@@ -72,7 +72,7 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
       const time = await timeFormatFor(client);
       if (leaderless !== '') host.output.out(`There has been no leader since ${time(leaderless)}, so no jobs start.\n`);
       if (rows.length + nodes.length > 0)
-        host.output.out(renderTable(causeColumns, causeRows(objectIn(answer), time), painter(host)));
+        host.output.out(renderTable(problemColumns, problemRows(objectIn(answer), time), painter(host)));
       const unlisted = (objectIn(answer).open?.causes ?? 0) - rows.filter(({ acknowledged }) => !acknowledged).length;
       if (unlisted > 0) host.output.out(`and ${quantity(unlisted, 'more problem')}\n`);
       host.output.out(rows.length > 0 && differences !== '' ? `\n${differences}` : differences);
@@ -86,7 +86,7 @@ const isAboutCrontab = (cause: JsonObject): boolean =>
   textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'kind') === 'crontab';
 
 /** `status` only shows the first rows. One broken channel leads the list, because no alert may have told of it. */
-export function causeRows(problems: Answer<'GET /v1/problems'>, time: TimeFormat): readonly (readonly string[])[] {
+export function problemRows(problems: Answer<'GET /v1/problems'>, time: TimeFormat): readonly (readonly string[])[] {
   const withoutJobs = objectsOf(problems, 'nodes');
   const channel = withoutJobs.find(({ kind }) => kind === 'channel');
   return [
@@ -130,14 +130,14 @@ const nodeRow = (
 ];
 
 async function acknowledge(
-  cause: string,
+  id: string,
   { api, json, note, until, name }: AcknowledgeOptions,
   host: CliHost,
 ): Promise<void> {
   await withApi(api, host, async (client) => {
-    const path = `v1/problems/${encodeURIComponent(cause)}/acknowledgement` as const;
+    const path = `v1/problems/${encodeURIComponent(id)}/acknowledgement` as const;
     const body = JSON.stringify({ note, until, name });
-    const answer = await client.ask({ method: 'PUT', path, body, about: `problem ${visible(cause)}` });
+    const answer = await client.ask({ method: 'PUT', path, body, about: `problem ${visible(id)}` });
     const { acknowledged } = objectIn(answer);
     const end = isJsonObject(acknowledged) ? textOf(acknowledged, 'until') : '';
     host.output.out(
@@ -148,11 +148,11 @@ async function acknowledge(
   });
 }
 
-async function reopen(cause: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+async function reopen(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     // Upgrading from 0.13: its servers have no such route under `v1/problems`.
-    const path = `v1/causes/${encodeURIComponent(cause)}/acknowledgement` as const;
-    const answer = await client.ask({ method: 'DELETE', path, about: `problem ${visible(cause)}` });
+    const path = `v1/causes/${encodeURIComponent(id)}/acknowledgement` as const;
+    const answer = await client.ask({ method: 'DELETE', path, about: `problem ${visible(id)}` });
     host.output.out(json ? `${answer.text}\n` : 'Reopened: new failures are reported again\n');
   });
 }

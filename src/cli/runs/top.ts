@@ -17,7 +17,7 @@ import {
 } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { clusterTimezone } from '../client/time-zones.ts';
-import { causeColumns, causeRows } from '../problems/problems.ts';
+import { problemColumns, problemRows } from '../problems/problems.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, type Screen, type ScreenSize } from '../program/types.ts';
 import { type Column, type Paint, painter, renderTable, type StyleName, shownDuration } from '../show/table.ts';
@@ -163,7 +163,7 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
     String(errors),
   ]);
   const order = `sorted by ${view.sort}${view.isReversed ? ', reversed' : ''}`;
-  const causes = problems === null ? [] : causeRows(problems, time);
+  const causes = problems === null ? [] : problemRows(problems, time);
   const unlisted = problems === null ? 0 : (problems.open?.causes ?? 0) - objectsOf(problems, 'causes').length;
   const listed = (title: string, columns: readonly Column[], rows: Rows, total: number, brief = briefRows) =>
     isBrief && total === 0
@@ -177,7 +177,7 @@ export function bodyLines({ nowMs, snapshot, recent, isBrief }: Frame, view: Vie
     ...(problems?.stopping ?? []).flatMap(({ text }) => [paint('yellow', visible(text)), '']),
     ...(causes.length === 0
       ? []
-      : listed('Problems', causeColumns, causes, causes.length + Math.max(0, unlisted), briefCauses)),
+      : listed('Problems', problemColumns, causes, causes.length + Math.max(0, unlisted), briefCauses)),
     ...(hasQueues ? listed('Queues', queueColumns, queueRows, queues.length) : []),
     ...listed(`Running, ${order}`, runningColumns, runningRows, totals.running),
     ...(showsRuns ? listed('Waiting', waitingColumns, waitingRows, totals.waiting) : []),

@@ -33,7 +33,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
 
   it('problems lists the cause without a subcommand', async () => {
     const { out } = await api.cli(['problems']);
-    expect(linesOf(out)).toEqual([expect.stringMatching(/^CAUSE/), expect.stringMatching(/ 520 +failed /)]);
+    expect(linesOf(out)).toEqual([expect.stringMatching(/^ID /), expect.stringMatching(/ 520 +failed /)]);
   });
 
   it('a rerun has a short plan, shows its progress with an estimate, and its runs are left out by reason', async () => {
