@@ -3,7 +3,7 @@ import type { ErrorTexts } from '../../../src/state/machine/refusals.ts';
 export const accessErrors = {
   token_needed: [
     401,
-    "A token is required: run 'carillon login', or send the header Authorization: Bearer TOKEN. To create a token, run 'carillon tokens create' on the machine of a server, as root or as the server's user.",
+    "A token is required: run 'carillon login', or send the header Authorization: Bearer TOKEN. To create a token, run 'carillon tokens create' on the machine of a server, as root or as the server's user. If that needs a token too, set CARILLON_DATA_DIR to the server's data directory for this command.",
   ],
   token_unknown: [
     401,
