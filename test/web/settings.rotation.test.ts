@@ -133,7 +133,7 @@ describe('the Settings page', needsBrowser, () => {
     expect(await stored()).toEqual(before);
   });
 
-  it('does not overwrite changes that someone else has made to a webhook since the page was opened', async () => {
+  it('does not overwrite changes that someone else has made to a webhook since the dialog was opened', async () => {
     const path = '/v1/webhooks/shared';
     const webhook = { url: `${node().url}/first`, headers: ['X-Team: ops'], body: '{}', accepted: '' };
     const stored = async (): Promise<unknown> =>
@@ -141,19 +141,20 @@ describe('the Settings page', needsBrowser, () => {
     expect(await ask('PUT', path, webhook)).toMatchObject(webhook);
     await visit('/ui/settings#webhooks', async (page) => {
       const dialog = page.getByRole('dialog');
-      const save = async (body: string): Promise<void> => {
+      const save = dialog.getByRole('button', { name: 'Save' });
+      const edit = async (body: string): Promise<void> => {
         await chooseInMenu(page, 'shared', 'Edit');
         await dialog.getByLabel('Body').fill(body);
-        await dialog.getByRole('button', { name: 'Save' }).click();
       };
-      await save('{"text":"own change"}');
+      await edit('{"text":"own change"}');
+      await save.click();
       await dialog.waitFor({ state: 'detached' });
       expect(await stored()).toMatchObject({ ...webhook, body: '{"text":"own change"}' });
       await page.reload();
-      await page.getByRole('button', { name: 'More for shared' }).waitFor();
+      await edit('{"text":"later"}');
       const changed = { ...webhook, url: `${node().url}/second` };
       await ask('PUT', path, changed);
-      await save('{"text":"later"}');
+      await save.click();
       await dialog.getByText('This webhook was changed in the meantime. Reload the page.').waitFor();
       expect(await stored()).toMatchObject(changed);
     });
