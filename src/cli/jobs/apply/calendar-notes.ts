@@ -1,7 +1,7 @@
 import { type ApiClient, listOf, objectIn } from '../../client/api-client.ts';
 import type { Plan } from './plan.ts';
 
-/** Says which jobs repeat or leave out a run because their calendars change. Empty if the server has an older release. */
+/** Says which jobs repeat or leave out a run because their calendars change. */
 export async function calendarNotes({ settings }: Plan, client: ApiClient): Promise<readonly string[]> {
   const notes: string[] = [];
   for (const { name: about, setting, isDeletion } of settings) {
