@@ -5,7 +5,7 @@ const recommendation =
   /\bcarillon ((?:rerun|resume|stop|run|jobs (?:undo|dismiss|enable|done|skip)|nodes uncordon)\b.*?)(?:[.,;] |\.?$)/gm;
 
 export function recommendedIn(text: string): readonly string[] {
-  const lines = [...text.matchAll(recommendation)].map(([, line = '']) => line.replaceAll("'", ''));
+  const lines = [...text.matchAll(recommendation)].map(([, line = '']) => line);
   return lines.filter((line) => !/\b[A-Z]{3,}\b/.test(line));
 }
 
@@ -21,11 +21,15 @@ export async function followAdvice(cluster: Cluster, first: string, choice: numb
     const advice = recommendedIn(printed.text);
     const line = advice[choice % advice.length];
     if (line === undefined) return [];
-    printed = await cluster.cli(withConfirmation(line));
+    printed = await cluster.cli(wordsOf(withConfirmation(line)));
     if (printed.exitCode !== 0) return [`the recommended command "${line}" is refused: ${printed.text}`];
   }
   return [];
 }
+
+/** Splits a line as a shell does. A command that stands in quotes ends with a lone one, which is left out. */
+const wordsOf = (line: string): readonly string[] =>
+  [...line.matchAll(/'([^']*)'|[^ ']+/g)].map(([word, quoted]) => quoted ?? word);
 
 /** Without a terminal, an option takes the place of the answer "yes". */
 function withConfirmation(line: string): string {
