@@ -41,6 +41,20 @@ export const savedHistories: readonly SavedHistory[] = [
     },
   },
   {
+    title: 'an agent that has been away since the restore owes nothing once its tags no longer match',
+    pair: 'restore',
+    history: {
+      pace: 'days',
+      jobs: { w: { tags: { kind: 'agent' }, latest_only: true, schedule: '0 */6 * * *' } },
+      steps: [
+        [1, 'crash', 'a2'],
+        [6, 'backup'],
+        [9, 'tag', ['a2'], 'other'],
+      ],
+      rounds: 11,
+    },
+  },
+  {
     title: 'the failed manual run of a step that follows its parent is repeated',
     pair: 'per_node',
     history: {

@@ -48,18 +48,15 @@ function reviewNodes(ledger: Ledger, job: JobRecord): void {
   const { name } = job;
   const idle = ledger.nodeRows.idleRows(name);
   if ((job.notDone === null && idle.length === 0) || isUpgradingFrom013(ledger)) return;
-  const isUnmatched = unmatchedTestOf(ledger, job);
-  if (job.notDone !== null) forgetUnmatched(ledger, job, isUnmatched);
-  for (const { node } of idle)
-    if (knownTagsOf(ledger, node) !== undefined && !isUnmatched(node)) countAgain(ledger, name, node);
-}
-
-function unmatchedTestOf(ledger: Ledger, job: JobRecord): (node: NodeName) => boolean {
-  const selector = selectorOf(placingJobOf(ledger, job)?.tags ?? null);
-  return (node) => {
-    const tags = knownTagsOf(ledger, node);
-    return tags !== undefined && !selector.matches(tagsWithName(node, tags));
+  const wanted = placingJobOf(ledger, job)?.tags ?? null;
+  const selector = selectorOf(wanted);
+  const matchOf = (node: NodeName): 'matched' | 'unmatched' | 'unknown' => {
+    const tags = knownTagsOf(ledger, node, wanted);
+    if (tags === undefined) return 'unknown';
+    return selector.matches(tagsWithName(node, tags)) ? 'matched' : 'unmatched';
   };
+  if (job.notDone !== null) forgetUnmatched(ledger, job, (node) => matchOf(node) === 'unmatched');
+  for (const { node } of idle) if (matchOf(node) === 'matched') countAgain(ledger, name, node);
 }
 
 function forgetUnmatched(ledger: Ledger, job: JobRecord, isUnmatched: (node: NodeName) => boolean): void {
@@ -100,10 +97,13 @@ function countAgain(ledger: Ledger, name: JobName, node: NodeName): void {
   if (!job.disabled) recordPastTrouble(ledger.problems, job, troubleOnNodes(ledger, name, run));
 }
 
-/** Undefined if the node has never reported its tags. */
-function knownTagsOf({ reads }: Ledger, node: NodeName): StringMap | undefined {
+/** Undefined if the node has never reported its tags, and `wanted` depends on them. */
+function knownTagsOf({ reads }: Ledger, node: NodeName, wanted: StringMap | null): StringMap | undefined {
   const agent = reads.get('outboundAgents', node);
   if (agent === undefined) return reads.get('expectedNodes', node)?.tags;
   const session = reads.get('agentSessions', node);
-  return session && { ...session.report.tags, ...agent.tags, [outboundTag]: session.server };
+  if (session !== undefined) return { ...session.report.tags, ...agent.tags, [outboundTag]: session.server };
+  // After a restore, an agent that is away has reported nothing. The tags that an admin has set take precedence anyway.
+  const isDecided = Object.keys(wanted ?? {}).every((key) => Object.hasOwn(agent.tags, key));
+  return isDecided ? agent.tags : undefined;
 }
