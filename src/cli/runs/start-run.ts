@@ -98,7 +98,10 @@ export async function inputOf(
   return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
 }
 
-/** The ID of a run only stands for an attempt if the run has one node. All nodes have the same input, so any will do. */
+/**
+ * The API only accepts a run's ID in place of an attempt's ID if the run has one node. For a run on several nodes, this
+ * returns the ID of its first attempt, because all its attempts have the same input.
+ */
 async function attemptOf(client: ApiClient, id: string): Promise<string> {
   const run = await client.send({ method: 'GET', path: `v1/runs/${encodeURIComponent(id)}`, about: 'the run' });
   const attempts = run.status === 200 ? objectsOf(objectIn(run), 'attempts') : [];

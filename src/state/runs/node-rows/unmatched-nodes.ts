@@ -97,13 +97,14 @@ function countAgain(ledger: Ledger, name: JobName, node: NodeName): void {
   if (!job.disabled) recordPastTrouble(ledger.problems, job, troubleOnNodes(ledger, name, run));
 }
 
-/** Undefined if the node has never reported its tags, and `wanted` depends on them. */
+/** Returns the tags of a node. Undefined if too few are known to compare them with `wanted`, the tags of a job. */
 function knownTagsOf({ reads }: Ledger, node: NodeName, wanted: StringMap | null): StringMap | undefined {
   const agent = reads.get('outboundAgents', node);
   if (agent === undefined) return reads.get('expectedNodes', node)?.tags;
   const session = reads.get('agentSessions', node);
   if (session !== undefined) return { ...session.report.tags, ...agent.tags, [outboundTag]: session.server };
-  // After a restore, an agent that is away has reported nothing. The tags that an admin has set take precedence anyway.
+  // A backup doesn't contain the tags that an agent has reported. The tags that an admin has set override those, so they
+  // are enough if they include every tag of the job.
   const isDecided = Object.keys(wanted ?? {}).every((key) => Object.hasOwn(agent.tags, key));
   return isDecided ? agent.tags : undefined;
 }

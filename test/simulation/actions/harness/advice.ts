@@ -27,7 +27,7 @@ export async function followAdvice(cluster: Cluster, first: string, choice: numb
   return [];
 }
 
-/** Splits a line as a shell does. A command that stands in quotes ends with a lone one, which is left out. */
+/** Splits a line at spaces, but keeps text in single quotes together. A quote that has no partner is ignored. */
 const wordsOf = (line: string): readonly string[] =>
   [...line.matchAll(/'([^']*)'|[^ ']+/g)].map(([word, quoted]) => quoted ?? word);
 
